@@ -1,4 +1,4 @@
-"""Adds keyword arguments, iterators and asynchronous methods to the generated Python client.
+"""Adds keyword arguments, iterators, asynchronous methods and the manual's names to the client.
 
     clients/extend_python.py DOCUMENT PACKAGE     writes the modules `resources` and `dictionaries`
 
@@ -11,6 +11,8 @@ import sys
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from pathlib import Path
+
+from manual_names import FIELDS, method_name
 
 DOCUMENT = json.loads(Path(sys.argv[1]).read_bytes())
 PACKAGE = Path(sys.argv[2])
@@ -35,17 +37,19 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator, Sequence
 from datetime import date, datetime
-from typing import Any, Dict, List, Literal, Optional, Tuple, Union, overload
+from typing import TYPE_CHECKING, Any, Dict, List, Literal, Optional, Tuple, Union, overload
 
 from typing_extensions import NotRequired, TypedDict
 
-from zajil.generated import *
 """
 
-RESOURCE_IMPORTS = """from zajil.generated.dictionaries import *
-from zajil.keywords import call_with_fields
+RESOURCE_IMPORTS = """from zajil.generated import models
+from zajil.keywords import call_with_fields, renamed
 from zajil.pages import entries, entries_async
 from zajil.threads import Threads
+
+if TYPE_CHECKING:
+    from zajil.generated.dictionaries import *
 """
 
 ASYNC_CLASS = """
@@ -65,52 +69,87 @@ DICTIONARIES: dict[str, str] = {}
 def main() -> None:
     with (PACKAGE / "resources.py").open("w") as file, redirect_stdout(file):
         print_resources()
-    parts = [HEADER, *DICTIONARIES.values(), f"__all__ = {sorted(DICTIONARIES)}\n"]
+        print("DICTIONARIES =", sorted(DICTIONARIES))
+    parts = [
+        HEADER + "from zajil.generated import *\n",
+        *DICTIONARIES.values(),
+        f"__all__ = {sorted(DICTIONARIES)}\n",
+    ]
     (PACKAGE / "dictionaries.py").write_text("\n".join(parts))
 
 
 def print_resources() -> None:
     print(HEADER + RESOURCE_IMPORTS)
+    print("API_NAMES =", {manual: name for name, manual in FIELDS.items()})
     for api, node in CLASSES.items():
         functions = [it for it in node.body if isinstance(it, ast.FunctionDef)]
         if methods := [it for it in functions if it.name in OPERATIONS]:
             name = api.removesuffix("Api") + "Resource"
-            print(f"\nclass {name}({api}):")
-            added = [text for it in methods for text in blocking_methods(it)]
+            print(f"\nfrom zajil.generated import {api}\n\nclass {name}({api}):")
+            added = [text for it in methods for text in blocking_methods(it, api)]
             print(*added or ["    pass\n"], sep="\n")
             print(ASYNC_CLASS.format(name=name))
             print(*(text for it in methods for text in async_methods(it)), sep="\n")
 
 
-def blocking_methods(method: ast.FunctionDef) -> Iterator[str]:
+def blocking_methods(method: ast.FunctionDef, api: str) -> Iterator[str]:
+    inner, owner = f"super().{method.name}", ""
+    keywords = "renamed(kwargs, API_NAMES)"
     if model := body_model(method):
-        call = f"call_with_fields(super().{method.name}, {model}, args, kwargs)"
-        yield from overloads("def", method, model, call)
+        call = f"call_with_fields({inner}, {model}, args, {keywords})"
+        yield from overloads("def", method, call)
+    elif len(forms(method)) > 1:
+        yield from overloads("def", method, f"{inner}(*args, **{keywords})")
+    else:
+        owner = f"{api}."
+    yield from alias(method.name, owner)
     yield from iterator(method, "Iterator", "entries")
 
 
 def async_methods(method: ast.FunctionDef) -> Iterator[str]:
     call = f"await self._threads.wrap(self._resource.{method.name})"
-    if model := body_model(method):
-        yield from overloads("async def", method, model, f"{call}(*args, **kwargs)")
+    if len(forms(method)) > 1:
+        yield from overloads("async def", method, f"{call}(*args, **kwargs)")
     else:
         own = parameters(method)
         head = signature(f"async def {method.name}", own, plain(method.returns))
         yield f"{head}{summary(method)}        return {call}({forward(own)})\n"
+    yield from alias(method.name)
     yield from iterator(method, "AsyncIterator", "entries_async")
 
 
-def overloads(
-    keyword: str, method: ast.FunctionDef, model: str, call: str
-) -> Iterator[str]:
-    """Yields a method that takes either the fields of its body, or the body."""
-    own, added = parameters(method), fields(model)
+def alias(name: str, owner: str = "") -> Iterator[str]:
+    if method_name(name) != name:
+        yield f"    {method_name(name)} = {owner}{name}\n"
+
+
+def forms(method: ast.FunctionDef) -> list[Parameters]:
+    """Returns the ways to call a method. It takes either the fields of its body, or the body."""
+    own, model = parameters(method), body_model(method)
+    if not model:
+        return spellings(own)
+    added = fields(model)
     if clashes := own.keys() & added.keys() - {"body"}:
         sys.exit(f"{method.name} has {clashes} as parameter and as field: rename one")
     items, at = list(own.items()), list(own).index("body")
     with_fields = dict([*items[:at], ("*", "*"), *added.items(), *items[at + 1 :]])
+    return [*spellings(with_fields), own]
+
+
+def spellings(form: Parameters) -> list[Parameters]:
+    """Returns parameters with the names of the API and, if they differ, with those of the manual."""
+    if clashes := form.keys() & FIELDS.values():
+        sys.exit(f"{clashes} is the manual's name for another field: rename it")
+    manual = {
+        name: FIELDS.get(name, name) + it.removeprefix(name)
+        for name, it in form.items()
+    }
+    return [form] if manual == form else [form, manual]
+
+
+def overloads(keyword: str, method: ast.FunctionDef, call: str) -> Iterator[str]:
     name, result = f"{keyword} {method.name}", plain(method.returns)
-    for form in with_fields, own:
+    for form in forms(method):
         yield f"    @overload\n{signature(name, form, result)}{summary(method)}"
     head = f"    {name}(self, *args: Any, **kwargs: Any) -> {result}:\n"
     yield f"{head}{summary(method)}        return {call}\n"
@@ -122,12 +161,17 @@ def iterator(method: ast.FunctionDef, kind: str, function: str) -> Iterator[str]
         own = parameters(method)
         own.pop("page", None)
         required = {name: it for name, it in own.items() if " = " not in it}
-        form = {**required, "*": "*", **own}
-        yield (
-            signature(f"def {paged['name']}", form, f"{kind}[{paged['entry']}]")
-            + f'        """Yields the entries of all pages of `{method.name}`."""\n'
-            + f"        return {function}(self.{method.name}, {paged['field']!r}, {forward(own)})\n"
-        )
+        form, arguments = {**required, "*": "*", **own}, forward(own)
+        name, result = f"def {paged['name']}", f"{kind}[{paged['entry']}]"
+        about = f'        """Yields the entries of all pages of `{method.name}`."""\n'
+        if len(spellings(form)) > 1:
+            for spelling in spellings(form):
+                yield f"    @overload\n{signature(name, spelling, result)}{about}"
+            form = {**required, "**": "**kwargs: Any"}
+            arguments = f"{forward(required)}, **kwargs".removeprefix(", ")
+        call = f"{function}(self.{method.name}, {paged['field']!r}, {arguments})"
+        yield f"{signature(name, form, result)}{about}        return {call}\n"
+        yield from alias(paged["name"])
 
 
 def signature(name: str, own: Parameters, result: str) -> str:

@@ -6,7 +6,7 @@ use Illuminate\Support\Facades\Http;
 
 // Send a message.
 $sent = Http::zajil()->post('/messages/send', [
-    'instance' => 'my-instance',
+    'number' => 'my-instance',
     'recipient' => '+966503330000',
     'content' => 'Hello from PHP!',
     'client_ref' => 'php',
@@ -15,22 +15,22 @@ echo "Message {$sent['message_id']} is {$sent['status']}\n";
 
 // Send a text to all recipients in a list. The upload can be repeated, because Zajil skips rows
 // that it already has.
-$batch = Http::zajil()->post('/batches', [
+$batch = Http::zajil()->post('/campaigns', [
     'name' => 'Guests',
-    'instance' => 'my-instance',
+    'number' => 'my-instance',
     'content' => 'Hi {{name}}',
 ])->throw()->json('data.id');
 $list = "Mobile,name\n+966503330001,Sara\n+966503330002,Omar\n";
 $uploaded = Http::zajil()->timeout(300)->withBody($list, 'text/csv')
-    ->post("/batches/$batch/recipients")->throw()->json('data');
+    ->post("/campaigns/$batch/recipients")->throw()->json('data');
 echo "{$uploaded['taken']} messages, {$uploaded['refused']} rows refused\n";
-Http::zajil()->post("/batches/$batch/start")->throw();
-Http::zajil()->post("/batches/$batch/seal")->throw();
+Http::zajil()->post("/campaigns/$batch/start")->throw();
+Http::zajil()->post("/campaigns/$batch/seal")->throw();
 
 // Follow the changes until all three messages are read. A real program stores the cursor, and
 // continues from there later.
 $cursor = null;
-$unread = array_column(Http::zajil()->get("/batches/$batch/messages")->throw()->json('data'), 'id', 'id');
+$unread = array_column(Http::zajil()->get("/campaigns/$batch/messages")->throw()->json('data'), 'id', 'id');
 $unread[$sent['message_id']] = $sent['message_id'];
 while ($unread) {
     $page = Http::zajil()->get('/messages/changes', ['after' => $cursor, 'limit' => 1000])->throw()->json('data');

@@ -4,6 +4,7 @@
 // code into boot() of a service provider, such as AppServiceProvider.
 
 use GuzzleHttp\Middleware;
+use GuzzleHttp\Psr7\Utils;
 use Illuminate\Support\Facades\Http;
 use Illuminate\Support\Str;
 
@@ -23,9 +24,31 @@ Http::macro('zajil', function () {
         ? min(60, (int) $response->getHeaderLine('Retry-After'))
         : 2 ** ($attempt - 1);
 
+    // Accept the manual's names, such as /campaigns and 'number', beside those of the API.
+    $rename = function ($request) {
+        $uri = $request->getUri();
+        $path = strtr($uri->getPath(), ['/v1/numbers' => '/v1/instances', '/v1/campaigns' => '/v1/batches', '/v1/opt-outs' => '/v1/suppressions']);
+        $query = $uri->getQuery();
+        // The keys in an uploaded file are your own.
+        $hasFields = $request->getHeaderLine('Content-Type') === 'application/json' && ! preg_match('~/(recipients|import|media)$~', $path);
+        $body = $hasFields ? json_decode($request->getBody()) : null;
+        foreach (['number' => 'instance', 'numbers' => 'instances', 'campaigns' => 'batches', 'campaign_id' => 'batch_id'] as $ours => $api) {
+            $query = preg_replace("/(^|&)$ours=/", "$1$api=", $query);
+            if (isset($body->$ours) && ! isset($body->$api)) {
+                $body->$api = $body->$ours;
+                unset($body->$ours);
+                $json = json_encode($body);
+                $request = $request->withBody(Utils::streamFor($json))->withHeader('Content-Length', (string) strlen($json));
+            }
+        }
+
+        return $request->withUri($uri->withPath($path)->withQuery($query));
+    };
+
     return Http::baseUrl(config('services.zajil.url').'/integration/v1')
         ->withHeaders(['X-API-Key' => config('services.zajil.key')])
         ->timeout(30)
+        ->withMiddleware(Middleware::mapRequest($rename))
         // Add the key before the retries, so that a repeated request has the same key.
         ->withMiddleware(Middleware::mapRequest($identify))
         ->withMiddleware(Middleware::retry(

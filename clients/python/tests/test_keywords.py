@@ -59,3 +59,20 @@ def test_nested_dictionary_has_the_names_of_the_api():
         )
 
     assert json.loads(zajil.requests[0].body)["message_key"] == key
+
+
+def test_names_of_the_manual_become_those_of_the_api() -> None:
+    with FakeZajil(*[(422, failure("validation"))] * 3) as zajil:
+        client = Client(zajil.url, "sk_live_test")
+        with pytest.raises(ZajilError):
+            client.campaigns.create_campaign(name="a", number="shop")
+        with pytest.raises(ZajilError):
+            next(client.messages.iter_messages(campaign_id=7))
+        with pytest.raises(ZajilError):
+            client.numbers.pause_number(number="shop")
+        with pytest.raises(TypeError, match="give only one"):
+            client.messages.send_message(**HELLO, number="other")
+
+    assert json.loads(zajil.requests[0].body) == {"name": "a", "instance": "shop"}
+    assert zajil.requests[1].path.endswith("/messages?batch_id=7")
+    assert zajil.requests[2].path.endswith("/instances/shop/pause")

@@ -22,6 +22,7 @@ def blocking(client: Client) -> None:
     assert_type(send(SendMessage(instance="shop"), "key").data.message_id, int)
     assert_type(next(client.messages.iter_messages(status="failed")), Message)
     assert_type(client.upload_media(io.BytesIO()), Media)
+    assert_type(client.campaigns.create_campaign(name="a", number="b").data.id, int)
     send(instance="shop", contnet="Hi")  # type: ignore[call-overload]
     send(instance="shop", priority="hihg")  # type: ignore[call-overload]
     send(instance="shop", ttl="60")  # type: ignore[call-overload]

@@ -58,6 +58,10 @@ export class Client {
 	readonly suppressions: resources.SuppressionsResource;
 	readonly templates: resources.TemplatesResource;
 	readonly webhooks: resources.WebhooksResource;
+	readonly campaigns: resources.BatchesResource;
+	readonly numbers: resources.InstancesResource;
+	readonly optOuts: resources.SuppressionsResource;
+	readonly importOptOuts = this.importSuppressions;
 	readonly #onWarning: (warning: string) => void;
 
 	/**
@@ -83,6 +87,9 @@ export class Client {
 		this.suppressions = new resources.SuppressionsResource(configuration);
 		this.templates = new resources.TemplatesResource(configuration);
 		this.webhooks = new resources.WebhooksResource(configuration);
+		this.campaigns = this.batches;
+		this.numbers = this.instances;
+		this.optOuts = this.suppressions;
 	}
 
 	/**

@@ -1,12 +1,14 @@
 """Client for asyncio. It runs a `Client` in threads, so that both behave alike."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import AsyncIterator
 
 from typing_extensions import Self
 
 from zajil.client import MAX_CHANGES, Client, is_caught_up
-from zajil.generated import Changes, resources
+from zajil.generated import models, resources
 from zajil.threads import Threads
 
 # Allows 640 requests a second at 50 ms each, with few enough threads for a small container.
@@ -53,6 +55,10 @@ class AsyncClient:
         self.upload_list = threads.wrap(client.upload_list)
         self.import_contacts = threads.wrap(client.import_contacts)
         self.import_suppressions = threads.wrap(client.import_suppressions)
+        self.import_opt_outs = self.import_suppressions
+        self.campaigns = self.batches
+        self.numbers = self.instances
+        self.opt_outs = self.suppressions
 
     async def follow_changes(
         self,
@@ -60,7 +66,7 @@ class AsyncClient:
         *,
         types: str | None = None,
         interval: float = 10.0,
-    ) -> AsyncIterator[Changes]:
+    ) -> AsyncIterator[models.Changes]:
         """Like `Client.follow_changes`. It holds no thread between two requests."""
         while True:
             response = await self.messages.list_changes(

@@ -1,5 +1,7 @@
 """Client of Zajil's Integration API that repeats requests safely."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal
@@ -46,6 +48,9 @@ class Client(Transport):
         self.suppressions = resources.SuppressionsResource(self)
         self.templates = resources.TemplatesResource(self)
         self.webhooks = resources.WebhooksResource(self)
+        self.campaigns = self.batches
+        self.numbers = self.instances
+        self.opt_outs = self.suppressions
 
     def upload_media(
         self, file: FileSource, *, filename: str | None = None
@@ -156,6 +161,8 @@ class Client(Transport):
             only=_as_list(only),
             date_order=date_order,
         )
+
+    import_opt_outs = import_suppressions
 
     def follow_changes(
         self,

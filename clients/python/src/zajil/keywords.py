@@ -23,3 +23,11 @@ def call_with_fields(
     own = {name: it for name, it in kwargs.items() if name in names and name != "body"}
     fields = {name: it for name, it in kwargs.items() if name not in own}
     return method(*args, body=model(**fields), **own)
+
+
+def renamed(kwargs: dict[str, Any], names: dict[str, str]) -> dict[str, Any]:
+    """Replaces the manual's names, such as `number`, with those of the API."""
+    for name in kwargs:
+        if names.get(name) in kwargs:
+            raise TypeError(f"{name} and {names[name]} mean the same: give only one")
+    return {names.get(name, name): it for name, it in kwargs.items()}

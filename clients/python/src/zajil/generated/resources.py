@@ -4,16 +4,21 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator, Sequence
 from datetime import date, datetime
-from typing import Any, Dict, List, Literal, Optional, Tuple, Union, overload
+from typing import TYPE_CHECKING, Any, Dict, List, Literal, Optional, Tuple, Union, overload
 
 from typing_extensions import NotRequired, TypedDict
 
-from zajil.generated import *
-from zajil.generated.dictionaries import *
-from zajil.keywords import call_with_fields
+from zajil.generated import models
+from zajil.keywords import call_with_fields, renamed
 from zajil.pages import entries, entries_async
 from zajil.threads import Threads
 
+if TYPE_CHECKING:
+    from zajil.generated.dictionaries import *
+
+API_NAMES = {'number': 'instance', 'numbers': 'instances', 'campaign': 'batch', 'campaigns': 'batches', 'campaign_id': 'batch_id', 'skip_campaign_statuses': 'skip_batch_statuses'}
+
+from zajil.generated import BatchesApi
 
 class BatchesResource(BatchesApi):
     @overload
@@ -28,33 +33,35 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
 
     @overload
     def accept_batch_template(
         self,
         id: int,
-        body: TemplateAcceptance,
+        body: models.TemplateAcceptance,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
 
-    def accept_batch_template(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    def accept_batch_template(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
-        return call_with_fields(super().accept_batch_template, TemplateAcceptance, args, kwargs)
+        return call_with_fields(super().accept_batch_template, models.TemplateAcceptance, args, renamed(kwargs, API_NAMES))
+
+    accept_campaign_template = accept_batch_template
 
     @overload
     def add_batch_audience(
         self,
         id: int,
         *,
-        batches: Optional[Sequence[Union[EarlierRows, EarlierRowsDict]]] = ...,
+        batches: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
@@ -63,54 +70,75 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> UploadResultResponse:
+    ) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
 
     @overload
     def add_batch_audience(
         self,
         id: int,
-        body: Audience,
+        *,
+        campaigns: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
+        group_id: Optional[int] = ...,
+        group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> UploadResultResponse:
+    ) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
 
-    def add_batch_audience(self, *args: Any, **kwargs: Any) -> UploadResultResponse:
+    @overload
+    def add_batch_audience(
+        self,
+        id: int,
+        body: models.Audience,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
-        return call_with_fields(super().add_batch_audience, Audience, args, kwargs)
+
+    def add_batch_audience(self, *args: Any, **kwargs: Any) -> models.UploadResultResponse:
+        'Adds groups of contacts and rows of earlier batches as rows.'
+        return call_with_fields(super().add_batch_audience, models.Audience, args, renamed(kwargs, API_NAMES))
+
+    add_campaign_audience = add_batch_audience
+
+    cancel_campaign = BatchesApi.cancel_batch
 
     @overload
     def create_batch(
         self,
         *,
         account_rules: Optional[bool] = ...,
-        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
-        auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         deadline: Optional[datetime] = ...,
-        duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
+        duplicates: Optional[Union[models.Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
-        exclude: Optional[Union[Audience, AudienceDict]] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
         list_language: Optional[str] = ...,
         max_people: Optional[int] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         only: Optional[List[str]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
-        rate: Optional[Union[Rate, RateDict]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
         recipient_column: Optional[str] = ...,
-        sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
         template_id: Optional[int] = ...,
@@ -122,25 +150,78 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
 
     @overload
     def create_batch(
         self,
-        body: NewBatch,
+        *,
+        account_rules: Optional[bool] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
+        deadline: Optional[datetime] = ...,
+        duplicates: Optional[Union[models.Duplicates, Literal['skip', 'keep']]] = ...,
+        end_at: Optional[datetime] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
+        number: Optional[str] = ...,
+        numbers: Optional[List[str]] = ...,
+        list_language: Optional[str] = ...,
+        max_people: Optional[int] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        only: Optional[List[str]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
+        recipient_column: Optional[str] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
+        skip_identical: Optional[bool] = ...,
+        start_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
 
-    def create_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    @overload
+    def create_batch(
+        self,
+        body: models.NewBatch,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
-        return call_with_fields(super().create_batch, NewBatch, args, kwargs)
+
+    def create_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
+        'Creates a batch as a draft.'
+        return call_with_fields(super().create_batch, models.NewBatch, args, renamed(kwargs, API_NAMES))
+
+    create_campaign = create_batch
+
+    get_campaign = BatchesApi.get_batch
+
+    get_campaign_refusals = BatchesApi.get_batch_refusals
+
+    get_campaign_report = BatchesApi.get_batch_report
+
+    list_campaign_messages = BatchesApi.list_batch_messages
+
+    list_campaigns = BatchesApi.list_batches
 
     def iter_batches(
         self,
@@ -152,39 +233,95 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Batch]:
+    ) -> Iterator[models.Batch]:
         """Yields the entries of all pages of `list_batches`."""
         return entries(self.list_batches, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    iter_campaigns = iter_batches
+
+    pause_campaign = BatchesApi.pause_batch
+
+    @overload
+    def preview_batch(
+        self,
+        batch: Any,
+        file: Union[bytes, str, Tuple[str, bytes]],
+        worksheet: Optional[str] = None,
+        hidden_rows: Optional[Any] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.PreviewResponse:
+        'Shows how a list is read, and what a batch would send to it.'
+
+    @overload
+    def preview_batch(
+        self,
+        campaign: Any,
+        file: Union[bytes, str, Tuple[str, bytes]],
+        worksheet: Optional[str] = None,
+        hidden_rows: Optional[Any] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.PreviewResponse:
+        'Shows how a list is read, and what a batch would send to it.'
+
+    def preview_batch(self, *args: Any, **kwargs: Any) -> models.PreviewResponse:
+        'Shows how a list is read, and what a batch would send to it.'
+        return super().preview_batch(*args, **renamed(kwargs, API_NAMES))
+
+    preview_campaign = preview_batch
 
     @overload
     def preview_batch_audience(
         self,
         *,
-        audience: Union[Audience, AudienceDict],
-        batch: Union[NewBatch, NewBatchDict],
+        audience: Union[models.Audience, AudienceDict],
+        batch: Union[models.NewBatch, NewBatchDict],
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PreviewResponse:
+    ) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
 
     @overload
     def preview_batch_audience(
         self,
-        body: AudiencePreviewRequest,
+        *,
+        audience: Union[models.Audience, AudienceDict],
+        campaign: Union[models.NewBatch, NewBatchDict],
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PreviewResponse:
+    ) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
 
-    def preview_batch_audience(self, *args: Any, **kwargs: Any) -> PreviewResponse:
+    @overload
+    def preview_batch_audience(
+        self,
+        body: models.AudiencePreviewRequest,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
-        return call_with_fields(super().preview_batch_audience, AudiencePreviewRequest, args, kwargs)
+
+    def preview_batch_audience(self, *args: Any, **kwargs: Any) -> models.PreviewResponse:
+        'Shows what a batch would send to an audience.'
+        return call_with_fields(super().preview_batch_audience, models.AudiencePreviewRequest, args, renamed(kwargs, API_NAMES))
+
+    preview_campaign_audience = preview_batch_audience
 
     @overload
     def preview_batch_retry(
@@ -201,38 +338,58 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> RetryPreviewResponse:
+    ) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
 
     @overload
     def preview_batch_retry(
         self,
         id: int,
-        body: NewRetry,
+        *,
+        end_at: Optional[datetime] = ...,
+        numbers: Optional[List[str]] = ...,
+        reasons: Optional[List[str]] = ...,
+        start_at: Optional[datetime] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> RetryPreviewResponse:
+    ) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
 
-    def preview_batch_retry(self, *args: Any, **kwargs: Any) -> RetryPreviewResponse:
+    @overload
+    def preview_batch_retry(
+        self,
+        id: int,
+        body: models.NewRetry,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
-        return call_with_fields(super().preview_batch_retry, NewRetry, args, kwargs)
+
+    def preview_batch_retry(self, *args: Any, **kwargs: Any) -> models.RetryPreviewResponse:
+        'Shows how many rows a retry would take.'
+        return call_with_fields(super().preview_batch_retry, models.NewRetry, args, renamed(kwargs, API_NAMES))
+
+    preview_campaign_retry = preview_batch_retry
 
     @overload
     def replace_batch(
         self,
         id: int,
         *,
-        audience: Optional[Union[Audience, AudienceDict]] = ...,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
-        exclude: Optional[Union[Audience, AudienceDict]] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
         only: Optional[List[str]] = ...,
         template_id: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
@@ -241,26 +398,30 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
 
     @overload
     def replace_batch(
         self,
         id: int,
-        body: BatchReplacement,
+        body: models.BatchReplacement,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
 
-    def replace_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    def replace_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
-        return call_with_fields(super().replace_batch, BatchReplacement, args, kwargs)
+        return call_with_fields(super().replace_batch, models.BatchReplacement, args, renamed(kwargs, API_NAMES))
+
+    replace_campaign = replace_batch
+
+    resume_campaign = BatchesApi.resume_batch
 
     @overload
     def retry_batch(
@@ -277,26 +438,48 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
 
     @overload
     def retry_batch(
         self,
         id: int,
-        body: NewRetry,
+        *,
+        end_at: Optional[datetime] = ...,
+        numbers: Optional[List[str]] = ...,
+        reasons: Optional[List[str]] = ...,
+        start_at: Optional[datetime] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
 
-    def retry_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    @overload
+    def retry_batch(
+        self,
+        id: int,
+        body: models.NewRetry,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
-        return call_with_fields(super().retry_batch, NewRetry, args, kwargs)
+
+    def retry_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
+        'Makes a new draft of the rows that can be sent again.'
+        return call_with_fields(super().retry_batch, models.NewRetry, args, renamed(kwargs, API_NAMES))
+
+    retry_campaign = retry_batch
+
+    seal_campaign = BatchesApi.seal_batch
 
     @overload
     def start_batch(
@@ -310,7 +493,7 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Starts a batch.'
 
     @overload
@@ -318,18 +501,20 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         idempotency_key: Optional[str] = None,
-        body: Optional[BatchStart] = None,
+        body: Optional[models.BatchStart] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Starts a batch.'
 
-    def start_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    def start_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Starts a batch.'
-        return call_with_fields(super().start_batch, BatchStart, args, kwargs)
+        return call_with_fields(super().start_batch, models.BatchStart, args, renamed(kwargs, API_NAMES))
+
+    start_campaign = start_batch
 
     @overload
     def test_batch(
@@ -344,65 +529,69 @@ class BatchesResource(BatchesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TestMessageListResponse:
+    ) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
 
     @overload
     def test_batch(
         self,
         id: int,
-        body: BatchTest,
+        body: models.BatchTest,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TestMessageListResponse:
+    ) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
 
-    def test_batch(self, *args: Any, **kwargs: Any) -> TestMessageListResponse:
+    def test_batch(self, *args: Any, **kwargs: Any) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
-        return call_with_fields(super().test_batch, BatchTest, args, kwargs)
+        return call_with_fields(super().test_batch, models.BatchTest, args, renamed(kwargs, API_NAMES))
+
+    test_campaign = test_batch
 
     @overload
     def update_batch(
         self,
         id: int,
         *,
-        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
-        auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         deadline: Optional[datetime] = ...,
         end_at: Optional[datetime] = ...,
         max_people: Optional[int] = ...,
         name: Optional[str] = ...,
-        rate: Optional[Union[Rate, RateDict]] = ...,
-        sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         start_at: Optional[datetime] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
 
     @overload
     def update_batch(
         self,
         id: int,
-        body: BatchChange,
+        body: models.BatchChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
 
-    def update_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    def update_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
-        return call_with_fields(super().update_batch, BatchChange, args, kwargs)
+        return call_with_fields(super().update_batch, models.BatchChange, args, renamed(kwargs, API_NAMES))
+
+    update_campaign = update_batch
 
 
 class AsyncBatchesResource:
@@ -422,33 +611,35 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
 
     @overload
     async def accept_batch_template(
         self,
         id: int,
-        body: TemplateAcceptance,
+        body: models.TemplateAcceptance,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
 
-    async def accept_batch_template(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    async def accept_batch_template(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Lets a batch send the edited text of its template.'
         return await self._threads.wrap(self._resource.accept_batch_template)(*args, **kwargs)
+
+    accept_campaign_template = accept_batch_template
 
     @overload
     async def add_batch_audience(
         self,
         id: int,
         *,
-        batches: Optional[Sequence[Union[EarlierRows, EarlierRowsDict]]] = ...,
+        batches: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
@@ -457,26 +648,45 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> UploadResultResponse:
+    ) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
 
     @overload
     async def add_batch_audience(
         self,
         id: int,
-        body: Audience,
+        *,
+        campaigns: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
+        group_id: Optional[int] = ...,
+        group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> UploadResultResponse:
+    ) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
 
-    async def add_batch_audience(self, *args: Any, **kwargs: Any) -> UploadResultResponse:
+    @overload
+    async def add_batch_audience(
+        self,
+        id: int,
+        body: models.Audience,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.UploadResultResponse:
+        'Adds groups of contacts and rows of earlier batches as rows.'
+
+    async def add_batch_audience(self, *args: Any, **kwargs: Any) -> models.UploadResultResponse:
         'Adds groups of contacts and rows of earlier batches as rows.'
         return await self._threads.wrap(self._resource.add_batch_audience)(*args, **kwargs)
+
+    add_campaign_audience = add_batch_audience
 
     async def cancel_batch(
         self,
@@ -487,37 +697,39 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Cancels a batch.'
         return await self._threads.wrap(self._resource.cancel_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    cancel_campaign = cancel_batch
 
     @overload
     async def create_batch(
         self,
         *,
         account_rules: Optional[bool] = ...,
-        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
-        auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         deadline: Optional[datetime] = ...,
-        duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
+        duplicates: Optional[Union[models.Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
-        exclude: Optional[Union[Audience, AudienceDict]] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
         list_language: Optional[str] = ...,
         max_people: Optional[int] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         only: Optional[List[str]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
-        rate: Optional[Union[Rate, RateDict]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
         recipient_column: Optional[str] = ...,
-        sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
         template_id: Optional[int] = ...,
@@ -529,25 +741,68 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
 
     @overload
     async def create_batch(
         self,
-        body: NewBatch,
+        *,
+        account_rules: Optional[bool] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
+        deadline: Optional[datetime] = ...,
+        duplicates: Optional[Union[models.Duplicates, Literal['skip', 'keep']]] = ...,
+        end_at: Optional[datetime] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
+        number: Optional[str] = ...,
+        numbers: Optional[List[str]] = ...,
+        list_language: Optional[str] = ...,
+        max_people: Optional[int] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        only: Optional[List[str]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
+        recipient_column: Optional[str] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
+        skip_identical: Optional[bool] = ...,
+        start_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
 
-    async def create_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    @overload
+    async def create_batch(
+        self,
+        body: models.NewBatch,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BatchDetailResponse:
+        'Creates a batch as a draft.'
+
+    async def create_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Creates a batch as a draft.'
         return await self._threads.wrap(self._resource.create_batch)(*args, **kwargs)
+
+    create_campaign = create_batch
 
     async def get_batch(
         self,
@@ -558,9 +813,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Shows a batch with its progress.'
         return await self._threads.wrap(self._resource.get_batch)(id=id, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    get_campaign = get_batch
 
     async def get_batch_refusals(
         self,
@@ -575,11 +832,13 @@ class AsyncBatchesResource:
         'Downloads the rows that a batch refused, as CSV.'
         return await self._threads.wrap(self._resource.get_batch_refusals)(id=id, format=format, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    get_campaign_refusals = get_batch_refusals
+
     async def get_batch_report(
         self,
         id: int,
         format: Optional[str] = None,
-        status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
         order: Optional[str] = None,
         columns: Optional[str] = None,
         time_zone: Optional[str] = None,
@@ -593,19 +852,23 @@ class AsyncBatchesResource:
         'Downloads a report of a batch as CSV.'
         return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    get_campaign_report = get_batch_report
+
     async def list_batch_messages(
         self,
         id: int,
-        status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
         cursor: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessageListResponse:
+    ) -> models.MessageListResponse:
         'Lists all messages of a batch in one response, newest first.'
         return await self._threads.wrap(self._resource.list_batch_messages)(id=id, status=status, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    list_campaign_messages = list_batch_messages
 
     async def list_batches(
         self,
@@ -617,9 +880,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchPageResponse:
+    ) -> models.BatchPageResponse:
         'Lists batches, newest first.'
         return await self._threads.wrap(self._resource.list_batches)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    list_campaigns = list_batches
 
     def iter_batches(
         self,
@@ -631,9 +896,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Batch]:
+    ) -> AsyncIterator[models.Batch]:
         """Yields the entries of all pages of `list_batches`."""
         return entries_async(self.list_batches, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    iter_campaigns = iter_batches
 
     async def pause_batch(
         self,
@@ -644,10 +911,13 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Pauses a batch.'
         return await self._threads.wrap(self._resource.pause_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    pause_campaign = pause_batch
+
+    @overload
     async def preview_batch(
         self,
         batch: Any,
@@ -659,39 +929,75 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PreviewResponse:
+    ) -> models.PreviewResponse:
         'Shows how a list is read, and what a batch would send to it.'
-        return await self._threads.wrap(self._resource.preview_batch)(batch=batch, file=file, worksheet=worksheet, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def preview_batch(
+        self,
+        campaign: Any,
+        file: Union[bytes, str, Tuple[str, bytes]],
+        worksheet: Optional[str] = None,
+        hidden_rows: Optional[Any] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.PreviewResponse:
+        'Shows how a list is read, and what a batch would send to it.'
+
+    async def preview_batch(self, *args: Any, **kwargs: Any) -> models.PreviewResponse:
+        'Shows how a list is read, and what a batch would send to it.'
+        return await self._threads.wrap(self._resource.preview_batch)(*args, **kwargs)
+
+    preview_campaign = preview_batch
 
     @overload
     async def preview_batch_audience(
         self,
         *,
-        audience: Union[Audience, AudienceDict],
-        batch: Union[NewBatch, NewBatchDict],
+        audience: Union[models.Audience, AudienceDict],
+        batch: Union[models.NewBatch, NewBatchDict],
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PreviewResponse:
+    ) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
 
     @overload
     async def preview_batch_audience(
         self,
-        body: AudiencePreviewRequest,
+        *,
+        audience: Union[models.Audience, AudienceDict],
+        campaign: Union[models.NewBatch, NewBatchDict],
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PreviewResponse:
+    ) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
 
-    async def preview_batch_audience(self, *args: Any, **kwargs: Any) -> PreviewResponse:
+    @overload
+    async def preview_batch_audience(
+        self,
+        body: models.AudiencePreviewRequest,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.PreviewResponse:
+        'Shows what a batch would send to an audience.'
+
+    async def preview_batch_audience(self, *args: Any, **kwargs: Any) -> models.PreviewResponse:
         'Shows what a batch would send to an audience.'
         return await self._threads.wrap(self._resource.preview_batch_audience)(*args, **kwargs)
+
+    preview_campaign_audience = preview_batch_audience
 
     @overload
     async def preview_batch_retry(
@@ -708,38 +1014,58 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> RetryPreviewResponse:
+    ) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
 
     @overload
     async def preview_batch_retry(
         self,
         id: int,
-        body: NewRetry,
+        *,
+        end_at: Optional[datetime] = ...,
+        numbers: Optional[List[str]] = ...,
+        reasons: Optional[List[str]] = ...,
+        start_at: Optional[datetime] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> RetryPreviewResponse:
+    ) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
 
-    async def preview_batch_retry(self, *args: Any, **kwargs: Any) -> RetryPreviewResponse:
+    @overload
+    async def preview_batch_retry(
+        self,
+        id: int,
+        body: models.NewRetry,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.RetryPreviewResponse:
+        'Shows how many rows a retry would take.'
+
+    async def preview_batch_retry(self, *args: Any, **kwargs: Any) -> models.RetryPreviewResponse:
         'Shows how many rows a retry would take.'
         return await self._threads.wrap(self._resource.preview_batch_retry)(*args, **kwargs)
+
+    preview_campaign_retry = preview_batch_retry
 
     @overload
     async def replace_batch(
         self,
         id: int,
         *,
-        audience: Optional[Union[Audience, AudienceDict]] = ...,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
-        exclude: Optional[Union[Audience, AudienceDict]] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
+        exclude: Optional[Union[models.Audience, AudienceDict]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
         only: Optional[List[str]] = ...,
         template_id: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
@@ -748,26 +1074,28 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
 
     @overload
     async def replace_batch(
         self,
         id: int,
-        body: BatchReplacement,
+        body: models.BatchReplacement,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
 
-    async def replace_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    async def replace_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Gives a draft another text, audience or exclusion.'
         return await self._threads.wrap(self._resource.replace_batch)(*args, **kwargs)
+
+    replace_campaign = replace_batch
 
     async def resume_batch(
         self,
@@ -778,9 +1106,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Resumes a paused batch.'
         return await self._threads.wrap(self._resource.resume_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    resume_campaign = resume_batch
 
     @overload
     async def retry_batch(
@@ -797,26 +1127,46 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
 
     @overload
     async def retry_batch(
         self,
         id: int,
-        body: NewRetry,
+        *,
+        end_at: Optional[datetime] = ...,
+        numbers: Optional[List[str]] = ...,
+        reasons: Optional[List[str]] = ...,
+        start_at: Optional[datetime] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
 
-    async def retry_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    @overload
+    async def retry_batch(
+        self,
+        id: int,
+        body: models.NewRetry,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BatchDetailResponse:
+        'Makes a new draft of the rows that can be sent again.'
+
+    async def retry_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
         return await self._threads.wrap(self._resource.retry_batch)(*args, **kwargs)
+
+    retry_campaign = retry_batch
 
     async def seal_batch(
         self,
@@ -827,9 +1177,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Seals a batch, so that it accepts no more rows.'
         return await self._threads.wrap(self._resource.seal_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    seal_campaign = seal_batch
 
     @overload
     async def start_batch(
@@ -843,7 +1195,7 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Starts a batch.'
 
     @overload
@@ -851,18 +1203,20 @@ class AsyncBatchesResource:
         self,
         id: int,
         idempotency_key: Optional[str] = None,
-        body: Optional[BatchStart] = None,
+        body: Optional[models.BatchStart] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Starts a batch.'
 
-    async def start_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    async def start_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Starts a batch.'
         return await self._threads.wrap(self._resource.start_batch)(*args, **kwargs)
+
+    start_campaign = start_batch
 
     @overload
     async def test_batch(
@@ -877,65 +1231,69 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TestMessageListResponse:
+    ) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
 
     @overload
     async def test_batch(
         self,
         id: int,
-        body: BatchTest,
+        body: models.BatchTest,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TestMessageListResponse:
+    ) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
 
-    async def test_batch(self, *args: Any, **kwargs: Any) -> TestMessageListResponse:
+    async def test_batch(self, *args: Any, **kwargs: Any) -> models.TestMessageListResponse:
         'Sends the message of one row to up to five people.'
         return await self._threads.wrap(self._resource.test_batch)(*args, **kwargs)
+
+    test_campaign = test_batch
 
     @overload
     async def update_batch(
         self,
         id: int,
         *,
-        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
-        auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
+        audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
+        auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         deadline: Optional[datetime] = ...,
         end_at: Optional[datetime] = ...,
         max_people: Optional[int] = ...,
         name: Optional[str] = ...,
-        rate: Optional[Union[Rate, RateDict]] = ...,
-        sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
+        rate: Optional[Union[models.Rate, RateDict]] = ...,
+        sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         start_at: Optional[datetime] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
 
     @overload
     async def update_batch(
         self,
         id: int,
-        body: BatchChange,
+        body: models.BatchChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BatchDetailResponse:
+    ) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
 
-    async def update_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+    async def update_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
         'Changes a draft, or the rules of a batch under way.'
         return await self._threads.wrap(self._resource.update_batch)(*args, **kwargs)
+
+    update_campaign = update_batch
 
     async def upload_recipients(
         self,
@@ -945,16 +1303,18 @@ class AsyncBatchesResource:
         recipient_column: Optional[str] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
-        hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        hidden_rows: Optional[Union[models.HiddenRows, Literal['skip', 'include']]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> UploadResultResponse:
+    ) -> models.UploadResultResponse:
         'Adds rows to a batch.'
         return await self._threads.wrap(self._resource.upload_recipients)(id=id, body=body, from_row=from_row, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+
+from zajil.generated import ContactsApi
 
 class ContactsResource(ContactsApi):
     @overload
@@ -964,7 +1324,7 @@ class ContactsResource(ContactsApi):
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -975,26 +1335,26 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
 
     @overload
     def add_matching_contacts(
         self,
         id: int,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
 
-    def add_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    def add_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
-        return call_with_fields(super().add_matching_contacts, MatchingContacts, args, kwargs)
+        return call_with_fields(super().add_matching_contacts, models.MatchingContacts, args, renamed(kwargs, API_NAMES))
 
     @overload
     def add_to_contact_group(
@@ -1009,25 +1369,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
 
     @overload
     def add_to_contact_group(
         self,
         id: int,
-        body: ContactSelection,
+        body: models.ContactSelection,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
 
-    def add_to_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+    def add_to_contact_group(self, *args: Any, **kwargs: Any) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
-        return call_with_fields(super().add_to_contact_group, ContactSelection, args, kwargs)
+        return call_with_fields(super().add_to_contact_group, models.ContactSelection, args, renamed(kwargs, API_NAMES))
 
     @overload
     def create_contact(
@@ -1045,25 +1405,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Creates a contact.'
 
     @overload
     def create_contact(
         self,
-        body: NewContact,
+        body: models.NewContact,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Creates a contact.'
 
-    def create_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    def create_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Creates a contact.'
-        return call_with_fields(super().create_contact, NewContact, args, kwargs)
+        return call_with_fields(super().create_contact, models.NewContact, args, renamed(kwargs, API_NAMES))
 
     @overload
     def create_contact_group(
@@ -1076,25 +1436,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Creates a group.'
 
     @overload
     def create_contact_group(
         self,
-        body: ContactGroupName,
+        body: models.ContactGroupName,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Creates a group.'
 
-    def create_contact_group(self, *args: Any, **kwargs: Any) -> ContactGroupResponse:
+    def create_contact_group(self, *args: Any, **kwargs: Any) -> models.ContactGroupResponse:
         'Creates a group.'
-        return call_with_fields(super().create_contact_group, ContactGroupName, args, kwargs)
+        return call_with_fields(super().create_contact_group, models.ContactGroupName, args, renamed(kwargs, API_NAMES))
 
     @overload
     def delete_matching_contacts(
@@ -1102,7 +1462,7 @@ class ContactsResource(ContactsApi):
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -1113,25 +1473,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
 
     @overload
     def delete_matching_contacts(
         self,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
 
-    def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
-        return call_with_fields(super().delete_matching_contacts, MatchingContacts, args, kwargs)
+        return call_with_fields(super().delete_matching_contacts, models.MatchingContacts, args, renamed(kwargs, API_NAMES))
 
     def iter_contacts(
         self,
@@ -1145,9 +1505,9 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
         only: Optional[List[str]] = None,
-    ) -> Iterator[Contact]:
+    ) -> Iterator[models.Contact]:
         """Yields the entries of all pages of `list_contacts`."""
         return entries(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
@@ -1162,25 +1522,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
 
     @overload
     def name_contact_group(
         self,
         id: int,
-        body: ContactGroupName,
+        body: models.ContactGroupName,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
 
-    def name_contact_group(self, *args: Any, **kwargs: Any) -> ContactGroupResponse:
+    def name_contact_group(self, *args: Any, **kwargs: Any) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
-        return call_with_fields(super().name_contact_group, ContactGroupName, args, kwargs)
+        return call_with_fields(super().name_contact_group, models.ContactGroupName, args, renamed(kwargs, API_NAMES))
 
     @overload
     def remove_from_contact_group(
@@ -1195,25 +1555,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
 
     @overload
     def remove_from_contact_group(
         self,
         id: int,
-        body: ContactSelection,
+        body: models.ContactSelection,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
 
-    def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+    def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
-        return call_with_fields(super().remove_from_contact_group, ContactSelection, args, kwargs)
+        return call_with_fields(super().remove_from_contact_group, models.ContactSelection, args, renamed(kwargs, API_NAMES))
 
     @overload
     def remove_matching_contacts(
@@ -1222,7 +1582,7 @@ class ContactsResource(ContactsApi):
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -1233,26 +1593,26 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
 
     @overload
     def remove_matching_contacts(
         self,
         id: int,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
 
-    def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
-        return call_with_fields(super().remove_matching_contacts, MatchingContacts, args, kwargs)
+        return call_with_fields(super().remove_matching_contacts, models.MatchingContacts, args, renamed(kwargs, API_NAMES))
 
     @overload
     def replace_contact(
@@ -1270,25 +1630,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
 
     @overload
     def replace_contact(
         self,
         id: int,
-        body: ContactChange,
+        body: models.ContactChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
 
-    def replace_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    def replace_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
-        return call_with_fields(super().replace_contact, ContactChange, args, kwargs)
+        return call_with_fields(super().replace_contact, models.ContactChange, args, renamed(kwargs, API_NAMES))
 
     @overload
     def update_contact(
@@ -1306,25 +1666,25 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact.'
 
     @overload
     def update_contact(
         self,
         id: int,
-        body: ContactChange,
+        body: models.ContactChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact.'
 
-    def update_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    def update_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Updates the given fields of a contact.'
-        return call_with_fields(super().update_contact, ContactChange, args, kwargs)
+        return call_with_fields(super().update_contact, models.ContactChange, args, renamed(kwargs, API_NAMES))
 
 
 class AsyncContactsResource:
@@ -1339,7 +1699,7 @@ class AsyncContactsResource:
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -1350,24 +1710,24 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
 
     @overload
     async def add_matching_contacts(
         self,
         id: int,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
 
-    async def add_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    async def add_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Adds all matching contacts to a group, in steps.'
         return await self._threads.wrap(self._resource.add_matching_contacts)(*args, **kwargs)
 
@@ -1384,23 +1744,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
 
     @overload
     async def add_to_contact_group(
         self,
         id: int,
-        body: ContactSelection,
+        body: models.ContactSelection,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
 
-    async def add_to_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+    async def add_to_contact_group(self, *args: Any, **kwargs: Any) -> models.MembersChangedResponse:
         'Adds contacts to a group.'
         return await self._threads.wrap(self._resource.add_to_contact_group)(*args, **kwargs)
 
@@ -1412,7 +1772,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Removes all contacts from a group.'
         return await self._threads.wrap(self._resource.clear_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1432,23 +1792,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Creates a contact.'
 
     @overload
     async def create_contact(
         self,
-        body: NewContact,
+        body: models.NewContact,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Creates a contact.'
 
-    async def create_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    async def create_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Creates a contact.'
         return await self._threads.wrap(self._resource.create_contact)(*args, **kwargs)
 
@@ -1463,23 +1823,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Creates a group.'
 
     @overload
     async def create_contact_group(
         self,
-        body: ContactGroupName,
+        body: models.ContactGroupName,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Creates a group.'
 
-    async def create_contact_group(self, *args: Any, **kwargs: Any) -> ContactGroupResponse:
+    async def create_contact_group(self, *args: Any, **kwargs: Any) -> models.ContactGroupResponse:
         'Creates a group.'
         return await self._threads.wrap(self._resource.create_contact_group)(*args, **kwargs)
 
@@ -1491,7 +1851,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes a contact.'
         return await self._threads.wrap(self._resource.delete_contact)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1503,7 +1863,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes the name of a group.'
         return await self._threads.wrap(self._resource.delete_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1513,7 +1873,7 @@ class AsyncContactsResource:
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -1524,23 +1884,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
 
     @overload
     async def delete_matching_contacts(
         self,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
 
-    async def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    async def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Deletes all matching contacts, in steps.'
         return await self._threads.wrap(self._resource.delete_matching_contacts)(*args, **kwargs)
 
@@ -1554,7 +1914,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
     ) -> str:
         'Downloads contacts and their columns as a CSV file.'
         return await self._threads.wrap(self._resource.export_contacts)(search=search, group_id=group_id, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
@@ -1567,7 +1927,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Shows a contact.'
         return await self._threads.wrap(self._resource.get_contact)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1578,7 +1938,7 @@ class AsyncContactsResource:
         recipient_column: Optional[str] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
-        hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        hidden_rows: Optional[Union[models.HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
         only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -1588,8 +1948,8 @@ class AsyncContactsResource:
         _host_index: int = 0,
         import_id: Optional[str] = None,
         skip_columns: Optional[List[str]] = None,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
-    ) -> ImportedResponse:
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> models.ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
         return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id, skip_columns=skip_columns, date_order=date_order)
 
@@ -1600,7 +1960,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactColumnNamesResponse:
+    ) -> models.ContactColumnNamesResponse:
         'Lists the names of the columns that contacts have.'
         return await self._threads.wrap(self._resource.list_contact_columns)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1611,7 +1971,7 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupListResponse:
+    ) -> models.ContactGroupListResponse:
         'Lists the named groups with their sizes, ordered by name.'
         return await self._threads.wrap(self._resource.list_contact_groups)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -1627,9 +1987,9 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
         only: Optional[List[str]] = None,
-    ) -> ContactPageResponse:
+    ) -> models.ContactPageResponse:
         'Lists contacts, newest first.'
         return await self._threads.wrap(self._resource.list_contacts)(page=page, per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
@@ -1645,9 +2005,9 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
         only: Optional[List[str]] = None,
-    ) -> AsyncIterator[Contact]:
+    ) -> AsyncIterator[models.Contact]:
         """Yields the entries of all pages of `list_contacts`."""
         return entries_async(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
@@ -1662,23 +2022,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
 
     @overload
     async def name_contact_group(
         self,
         id: int,
-        body: ContactGroupName,
+        body: models.ContactGroupName,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactGroupResponse:
+    ) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
 
-    async def name_contact_group(self, *args: Any, **kwargs: Any) -> ContactGroupResponse:
+    async def name_contact_group(self, *args: Any, **kwargs: Any) -> models.ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
         return await self._threads.wrap(self._resource.name_contact_group)(*args, **kwargs)
 
@@ -1689,7 +2049,7 @@ class AsyncContactsResource:
         recipient_column: Optional[str] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
-        hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        hidden_rows: Optional[Union[models.HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
         only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -1698,8 +2058,8 @@ class AsyncContactsResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
         skip_columns: Optional[List[str]] = None,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
-    ) -> ImportedResponse:
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> models.ImportedResponse:
         'Shows what an import of contacts would do.'
         return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, skip_columns=skip_columns, date_order=date_order)
 
@@ -1716,23 +2076,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
 
     @overload
     async def remove_from_contact_group(
         self,
         id: int,
-        body: ContactSelection,
+        body: models.ContactSelection,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MembersChangedResponse:
+    ) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
 
-    async def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+    async def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> models.MembersChangedResponse:
         'Removes contacts from a group.'
         return await self._threads.wrap(self._resource.remove_from_contact_group)(*args, **kwargs)
 
@@ -1743,7 +2103,7 @@ class AsyncContactsResource:
         *,
         all: Optional[bool] = ...,
         cursor: Optional[str] = ...,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = ...,
         expected: Optional[int] = ...,
         group_id: Optional[int] = ...,
         only: Optional[List[str]] = ...,
@@ -1754,24 +2114,24 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
 
     @overload
     async def remove_matching_contacts(
         self,
         id: int,
-        body: MatchingContacts,
+        body: models.MatchingContacts,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactProgressResponse:
+    ) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
 
-    async def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+    async def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
         'Removes all matching contacts from a group, in steps.'
         return await self._threads.wrap(self._resource.remove_matching_contacts)(*args, **kwargs)
 
@@ -1791,23 +2151,23 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
 
     @overload
     async def replace_contact(
         self,
         id: int,
-        body: ContactChange,
+        body: models.ContactChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
 
-    async def replace_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    async def replace_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Updates the given fields of a contact, exactly like PATCH.'
         return await self._threads.wrap(self._resource.replace_contact)(*args, **kwargs)
 
@@ -1824,8 +2184,8 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
-    ) -> ContactScanResponse:
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> models.ContactScanResponse:
         'Counts matching contacts and their values, in steps.'
         return await self._threads.wrap(self._resource.scan_contacts)(search=search, group_id=group_id, column=column, limit=limit, before=before, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
 
@@ -1845,29 +2205,63 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact.'
 
     @overload
     async def update_contact(
         self,
         id: int,
-        body: ContactChange,
+        body: models.ContactChange,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ContactResponse:
+    ) -> models.ContactResponse:
         'Updates the given fields of a contact.'
 
-    async def update_contact(self, *args: Any, **kwargs: Any) -> ContactResponse:
+    async def update_contact(self, *args: Any, **kwargs: Any) -> models.ContactResponse:
         'Updates the given fields of a contact.'
         return await self._threads.wrap(self._resource.update_contact)(*args, **kwargs)
 
 
+from zajil.generated import GeneralApi
+
 class GeneralResource(GeneralApi):
-    pass
+    @overload
+    def get_stats(
+        self,
+        instance: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        real_only: Optional[bool] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.StatsResponse:
+        'Counts messages by status, and sums up their cost.'
+
+    @overload
+    def get_stats(
+        self,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        real_only: Optional[bool] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.StatsResponse:
+        'Counts messages by status, and sums up their cost.'
+
+    def get_stats(self, *args: Any, **kwargs: Any) -> models.StatsResponse:
+        'Counts messages by status, and sums up their cost.'
+        return super().get_stats(*args, **renamed(kwargs, API_NAMES))
 
 
 class AsyncGeneralResource:
@@ -1882,10 +2276,11 @@ class AsyncGeneralResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MeResponse:
+    ) -> models.MeResponse:
         'Shows the API key of the request, its user and its quota.'
         return await self._threads.wrap(self._resource.get_me)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
     async def get_stats(
         self,
         instance: Optional[str] = None,
@@ -1897,9 +2292,27 @@ class AsyncGeneralResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> StatsResponse:
+    ) -> models.StatsResponse:
         'Counts messages by status, and sums up their cost.'
-        return await self._threads.wrap(self._resource.get_stats)(instance=instance, from_=from_, to=to, real_only=real_only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def get_stats(
+        self,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        real_only: Optional[bool] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.StatsResponse:
+        'Counts messages by status, and sums up their cost.'
+
+    async def get_stats(self, *args: Any, **kwargs: Any) -> models.StatsResponse:
+        'Counts messages by status, and sums up their cost.'
+        return await self._threads.wrap(self._resource.get_stats)(*args, **kwargs)
 
     async def ping(
         self,
@@ -1908,10 +2321,12 @@ class AsyncGeneralResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Pong:
+    ) -> models.Pong:
         'Tests whether the API key is valid.'
         return await self._threads.wrap(self._resource.ping)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+
+from zajil.generated import InstancesApi
 
 class InstancesResource(InstancesApi):
     @overload
@@ -1927,26 +2342,258 @@ class InstancesResource(InstancesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> CheckedNumberListResponse:
+    ) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
 
     @overload
     def check_numbers(
         self,
-        instance: str,
-        body: NumbersToCheck,
+        number: str,
+        *,
+        country: Optional[str] = ...,
+        phone_numbers: List[str],
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> CheckedNumberListResponse:
+    ) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
 
-    def check_numbers(self, *args: Any, **kwargs: Any) -> CheckedNumberListResponse:
+    @overload
+    def check_numbers(
+        self,
+        instance: str,
+        body: models.NumbersToCheck,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
-        return call_with_fields(super().check_numbers, NumbersToCheck, args, kwargs)
+
+    def check_numbers(self, *args: Any, **kwargs: Any) -> models.CheckedNumberListResponse:
+        'Checks whether numbers are on WhatsApp.'
+        return call_with_fields(super().check_numbers, models.NumbersToCheck, args, renamed(kwargs, API_NAMES))
+
+    @overload
+    def get_group(
+        self,
+        instance: str,
+        group: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupResponse:
+        'Shows a group with its members.'
+
+    @overload
+    def get_group(
+        self,
+        number: str,
+        group: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupResponse:
+        'Shows a group with its members.'
+
+    def get_group(self, *args: Any, **kwargs: Any) -> models.GroupResponse:
+        'Shows a group with its members.'
+        return super().get_group(*args, **renamed(kwargs, API_NAMES))
+
+    @overload
+    def get_instance(
+        self,
+        instance: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Shows an instance with its settings and current state.'
+
+    @overload
+    def get_instance(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Shows an instance with its settings and current state.'
+
+    def get_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Shows an instance with its settings and current state.'
+        return super().get_instance(*args, **renamed(kwargs, API_NAMES))
+
+    get_number = get_instance
+
+    @overload
+    def get_instance_status(
+        self,
+        instance: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceStatusResponse:
+        'Shows whether an instance is connected.'
+
+    @overload
+    def get_instance_status(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceStatusResponse:
+        'Shows whether an instance is connected.'
+
+    def get_instance_status(self, *args: Any, **kwargs: Any) -> models.InstanceStatusResponse:
+        'Shows whether an instance is connected.'
+        return super().get_instance_status(*args, **renamed(kwargs, API_NAMES))
+
+    get_number_status = get_instance_status
+
+    @overload
+    def list_groups(
+        self,
+        instance: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupListResponse:
+        'Lists the groups that a linked phone is in.'
+
+    @overload
+    def list_groups(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupListResponse:
+        'Lists the groups that a linked phone is in.'
+
+    def list_groups(self, *args: Any, **kwargs: Any) -> models.GroupListResponse:
+        'Lists the groups that a linked phone is in.'
+        return super().list_groups(*args, **renamed(kwargs, API_NAMES))
+
+    list_numbers = InstancesApi.list_instances
+
+    @overload
+    def pause_instance(
+        self,
+        instance: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Pauses an instance.'
+
+    @overload
+    def pause_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Pauses an instance.'
+
+    def pause_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Pauses an instance.'
+        return super().pause_instance(*args, **renamed(kwargs, API_NAMES))
+
+    pause_number = pause_instance
+
+    @overload
+    def purge_instance(
+        self,
+        instance: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Cancels all messages that an instance has not sent yet.'
+
+    @overload
+    def purge_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Cancels all messages that an instance has not sent yet.'
+
+    def purge_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Cancels all messages that an instance has not sent yet.'
+        return super().purge_instance(*args, **renamed(kwargs, API_NAMES))
+
+    purge_number = purge_instance
+
+    @overload
+    def resume_instance(
+        self,
+        instance: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Resumes a paused instance.'
+
+    @overload
+    def resume_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Resumes a paused instance.'
+
+    def resume_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Resumes a paused instance.'
+        return super().resume_instance(*args, **renamed(kwargs, API_NAMES))
+
+    resume_number = resume_instance
 
     @overload
     def send_typing(
@@ -1955,33 +2602,50 @@ class InstancesResource(InstancesApi):
         *,
         country: Optional[str] = ...,
         recipient: str,
-        state: Optional[Union[TypingState, Literal['typing', 'recording', 'paused']]] = ...,
+        state: Optional[Union[models.TypingState, Literal['typing', 'recording', 'paused']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
+        'Shows a person that somebody is typing.'
+
+    @overload
+    def send_typing(
+        self,
+        number: str,
+        *,
+        country: Optional[str] = ...,
+        recipient: str,
+        state: Optional[Union[models.TypingState, Literal['typing', 'recording', 'paused']]] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.Done:
         'Shows a person that somebody is typing.'
 
     @overload
     def send_typing(
         self,
         instance: str,
-        body: TypingNotice,
+        body: models.TypingNotice,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Shows a person that somebody is typing.'
 
-    def send_typing(self, *args: Any, **kwargs: Any) -> Done:
+    def send_typing(self, *args: Any, **kwargs: Any) -> models.Done:
         'Shows a person that somebody is typing.'
-        return call_with_fields(super().send_typing, TypingNotice, args, kwargs)
+        return call_with_fields(super().send_typing, models.TypingNotice, args, renamed(kwargs, API_NAMES))
 
 
 class AsyncInstancesResource:
@@ -2002,27 +2666,44 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> CheckedNumberListResponse:
+    ) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
 
     @overload
     async def check_numbers(
         self,
-        instance: str,
-        body: NumbersToCheck,
+        number: str,
+        *,
+        country: Optional[str] = ...,
+        phone_numbers: List[str],
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> CheckedNumberListResponse:
+    ) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
 
-    async def check_numbers(self, *args: Any, **kwargs: Any) -> CheckedNumberListResponse:
+    @overload
+    async def check_numbers(
+        self,
+        instance: str,
+        body: models.NumbersToCheck,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.CheckedNumberListResponse:
+        'Checks whether numbers are on WhatsApp.'
+
+    async def check_numbers(self, *args: Any, **kwargs: Any) -> models.CheckedNumberListResponse:
         'Checks whether numbers are on WhatsApp.'
         return await self._threads.wrap(self._resource.check_numbers)(*args, **kwargs)
 
+    @overload
     async def get_group(
         self,
         instance: str,
@@ -2032,10 +2713,27 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> GroupResponse:
+    ) -> models.GroupResponse:
         'Shows a group with its members.'
-        return await self._threads.wrap(self._resource.get_group)(instance=instance, group=group, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def get_group(
+        self,
+        number: str,
+        group: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupResponse:
+        'Shows a group with its members.'
+
+    async def get_group(self, *args: Any, **kwargs: Any) -> models.GroupResponse:
+        'Shows a group with its members.'
+        return await self._threads.wrap(self._resource.get_group)(*args, **kwargs)
+
+    @overload
     async def get_instance(
         self,
         instance: str,
@@ -2044,10 +2742,28 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceDetailResponse:
+    ) -> models.InstanceDetailResponse:
         'Shows an instance with its settings and current state.'
-        return await self._threads.wrap(self._resource.get_instance)(instance=instance, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def get_instance(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Shows an instance with its settings and current state.'
+
+    async def get_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Shows an instance with its settings and current state.'
+        return await self._threads.wrap(self._resource.get_instance)(*args, **kwargs)
+
+    get_number = get_instance
+
+    @overload
     async def get_instance_status(
         self,
         instance: str,
@@ -2056,10 +2772,28 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceStatusResponse:
+    ) -> models.InstanceStatusResponse:
         'Shows whether an instance is connected.'
-        return await self._threads.wrap(self._resource.get_instance_status)(instance=instance, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def get_instance_status(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceStatusResponse:
+        'Shows whether an instance is connected.'
+
+    async def get_instance_status(self, *args: Any, **kwargs: Any) -> models.InstanceStatusResponse:
+        'Shows whether an instance is connected.'
+        return await self._threads.wrap(self._resource.get_instance_status)(*args, **kwargs)
+
+    get_number_status = get_instance_status
+
+    @overload
     async def list_groups(
         self,
         instance: str,
@@ -2068,9 +2802,24 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> GroupListResponse:
+    ) -> models.GroupListResponse:
         'Lists the groups that a linked phone is in.'
-        return await self._threads.wrap(self._resource.list_groups)(instance=instance, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def list_groups(
+        self,
+        number: str,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.GroupListResponse:
+        'Lists the groups that a linked phone is in.'
+
+    async def list_groups(self, *args: Any, **kwargs: Any) -> models.GroupListResponse:
+        'Lists the groups that a linked phone is in.'
+        return await self._threads.wrap(self._resource.list_groups)(*args, **kwargs)
 
     async def list_instances(
         self,
@@ -2079,10 +2828,13 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceListResponse:
+    ) -> models.InstanceListResponse:
         'Lists the instances of the account.'
         return await self._threads.wrap(self._resource.list_instances)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    list_numbers = list_instances
+
+    @overload
     async def pause_instance(
         self,
         instance: str,
@@ -2092,10 +2844,29 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceDetailResponse:
+    ) -> models.InstanceDetailResponse:
         'Pauses an instance.'
-        return await self._threads.wrap(self._resource.pause_instance)(instance=instance, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def pause_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Pauses an instance.'
+
+    async def pause_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Pauses an instance.'
+        return await self._threads.wrap(self._resource.pause_instance)(*args, **kwargs)
+
+    pause_number = pause_instance
+
+    @overload
     async def purge_instance(
         self,
         instance: str,
@@ -2105,10 +2876,29 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceDetailResponse:
+    ) -> models.InstanceDetailResponse:
         'Cancels all messages that an instance has not sent yet.'
-        return await self._threads.wrap(self._resource.purge_instance)(instance=instance, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def purge_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Cancels all messages that an instance has not sent yet.'
+
+    async def purge_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Cancels all messages that an instance has not sent yet.'
+        return await self._threads.wrap(self._resource.purge_instance)(*args, **kwargs)
+
+    purge_number = purge_instance
+
+    @overload
     async def resume_instance(
         self,
         instance: str,
@@ -2118,9 +2908,27 @@ class AsyncInstancesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InstanceDetailResponse:
+    ) -> models.InstanceDetailResponse:
         'Resumes a paused instance.'
-        return await self._threads.wrap(self._resource.resume_instance)(instance=instance, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def resume_instance(
+        self,
+        number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InstanceDetailResponse:
+        'Resumes a paused instance.'
+
+    async def resume_instance(self, *args: Any, **kwargs: Any) -> models.InstanceDetailResponse:
+        'Resumes a paused instance.'
+        return await self._threads.wrap(self._resource.resume_instance)(*args, **kwargs)
+
+    resume_number = resume_instance
 
     @overload
     async def send_typing(
@@ -2129,34 +2937,53 @@ class AsyncInstancesResource:
         *,
         country: Optional[str] = ...,
         recipient: str,
-        state: Optional[Union[TypingState, Literal['typing', 'recording', 'paused']]] = ...,
+        state: Optional[Union[models.TypingState, Literal['typing', 'recording', 'paused']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
+        'Shows a person that somebody is typing.'
+
+    @overload
+    async def send_typing(
+        self,
+        number: str,
+        *,
+        country: Optional[str] = ...,
+        recipient: str,
+        state: Optional[Union[models.TypingState, Literal['typing', 'recording', 'paused']]] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.Done:
         'Shows a person that somebody is typing.'
 
     @overload
     async def send_typing(
         self,
         instance: str,
-        body: TypingNotice,
+        body: models.TypingNotice,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Shows a person that somebody is typing.'
 
-    async def send_typing(self, *args: Any, **kwargs: Any) -> Done:
+    async def send_typing(self, *args: Any, **kwargs: Any) -> models.Done:
         'Shows a person that somebody is typing.'
         return await self._threads.wrap(self._resource.send_typing)(*args, **kwargs)
 
+
+from zajil.generated import MediaApi
 
 class MediaResource(MediaApi):
     pass
@@ -2175,7 +3002,7 @@ class AsyncMediaResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes a file.'
         return await self._threads.wrap(self._resource.delete_media)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2187,7 +3014,7 @@ class AsyncMediaResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MediaResponse:
+    ) -> models.MediaResponse:
         'Describes a file.'
         return await self._threads.wrap(self._resource.get_media)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2212,10 +3039,12 @@ class AsyncMediaResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MediaResponse:
+    ) -> models.MediaResponse:
         'Stores a file for messages.'
         return await self._threads.wrap(self._resource.upload_media)(body=body, filename=filename, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+
+from zajil.generated import MessagesApi
 
 class MessagesResource(MessagesApi):
     @overload
@@ -2230,27 +3059,66 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
 
     @overload
     def edit_message(
         self,
         id: int,
-        body: MessageEdit,
+        body: models.MessageEdit,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
 
-    def edit_message(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    def edit_message(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
-        return call_with_fields(super().edit_message, MessageEdit, args, kwargs)
+        return call_with_fields(super().edit_message, models.MessageEdit, args, renamed(kwargs, API_NAMES))
 
+    @overload
+    def list_inbound(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        instance: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InboundPageResponse:
+        'Lists messages that people wrote to you, newest first.'
+
+    @overload
+    def list_inbound(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InboundPageResponse:
+        'Lists messages that people wrote to you, newest first.'
+
+    def list_inbound(self, *args: Any, **kwargs: Any) -> models.InboundPageResponse:
+        'Lists messages that people wrote to you, newest first.'
+        return super().list_inbound(*args, **renamed(kwargs, API_NAMES))
+
+    @overload
     def iter_inbound(
         self,
         *,
@@ -2264,16 +3132,40 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Inbound]:
+    ) -> Iterator[models.Inbound]:
         """Yields the entries of all pages of `list_inbound`."""
-        return entries(self.list_inbound, 'data', per_page=per_page, cursor=cursor, instance=instance, from_=from_, to=to, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
-    def iter_messages(
+    @overload
+    def iter_inbound(
         self,
         *,
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
-        status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[models.Inbound]:
+        """Yields the entries of all pages of `list_inbound`."""
+
+    def iter_inbound(
+        self,
+        **kwargs: Any,
+    ) -> Iterator[models.Inbound]:
+        """Yields the entries of all pages of `list_inbound`."""
+        return entries(self.list_inbound, 'data', **kwargs)
+
+    @overload
+    def list_messages(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
         instance: Optional[str] = None,
         batch_id: Optional[int] = None,
         from_: Optional[date] = None,
@@ -2286,25 +3178,101 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Message]:
+    ) -> models.MessagePageResponse:
+        'Lists messages, newest first.'
+
+    @overload
+    def list_messages(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        number: Optional[str] = None,
+        campaign_id: Optional[int] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        recipient: Optional[str] = None,
+        country: Optional[str] = None,
+        client_ref: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.MessagePageResponse:
+        'Lists messages, newest first.'
+
+    def list_messages(self, *args: Any, **kwargs: Any) -> models.MessagePageResponse:
+        'Lists messages, newest first.'
+        return super().list_messages(*args, **renamed(kwargs, API_NAMES))
+
+    @overload
+    def iter_messages(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        instance: Optional[str] = None,
+        batch_id: Optional[int] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        recipient: Optional[str] = None,
+        country: Optional[str] = None,
+        client_ref: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[models.Message]:
         """Yields the entries of all pages of `list_messages`."""
-        return entries(self.list_messages, 'data', per_page=per_page, cursor=cursor, status=status, instance=instance, batch_id=batch_id, from_=from_, to=to, recipient=recipient, country=country, client_ref=client_ref, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def iter_messages(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        number: Optional[str] = None,
+        campaign_id: Optional[int] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        recipient: Optional[str] = None,
+        country: Optional[str] = None,
+        client_ref: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[models.Message]:
+        """Yields the entries of all pages of `list_messages`."""
+
+    def iter_messages(
+        self,
+        **kwargs: Any,
+    ) -> Iterator[models.Message]:
+        """Yields the entries of all pages of `list_messages`."""
+        return entries(self.list_messages, 'data', **kwargs)
 
     @overload
     def send_bulk(
         self,
         *,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
         instance: str,
         link_preview: Optional[bool] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
-        messages: Sequence[Union[BulkMessage, BulkMessageDict]],
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        on_invalid: Optional[Union[OnInvalid, Literal['skip', 'reject']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        messages: Sequence[Union[models.BulkMessage, BulkMessageDict]],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_invalid: Optional[Union[models.OnInvalid, Literal['skip', 'reject']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         send_at: Optional[datetime] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
@@ -2315,32 +3283,60 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BulkSentResponse:
+    ) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
 
     @overload
     def send_bulk(
         self,
-        body: SendBulk,
+        *,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        link_preview: Optional[bool] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        messages: Sequence[Union[models.BulkMessage, BulkMessageDict]],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_invalid: Optional[Union[models.OnInvalid, Literal['skip', 'reject']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        send_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BulkSentResponse:
+    ) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
 
-    def send_bulk(self, *args: Any, **kwargs: Any) -> BulkSentResponse:
+    @overload
+    def send_bulk(
+        self,
+        body: models.SendBulk,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
-        return call_with_fields(super().send_bulk, SendBulk, args, kwargs)
+
+    def send_bulk(self, *args: Any, **kwargs: Any) -> models.BulkSentResponse:
+        'Sends up to 100 messages.'
+        return call_with_fields(super().send_bulk, models.SendBulk, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_buttons(
         self,
         *,
         body: str,
-        buttons: Sequence[Union[ButtonBody, ButtonBodyDict]],
+        buttons: Sequence[Union[models.ButtonBody, ButtonBodyDict]],
         client_ref: Optional[str] = ...,
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
@@ -2348,9 +3344,9 @@ class MessagesResource(MessagesApi):
         header: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2361,25 +3357,54 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
 
     @overload
     def send_buttons(
         self,
-        body: SendButtons,
+        *,
+        body: str,
+        buttons: Sequence[Union[models.ButtonBody, ButtonBodyDict]],
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        footer: Optional[str] = ...,
+        header: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
 
-    def send_buttons(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_buttons(
+        self,
+        body: models.SendButtons,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
-        return call_with_fields(super().send_buttons, SendButtons, args, kwargs)
+
+    def send_buttons(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends a text message with buttons.'
+        return call_with_fields(super().send_buttons, models.SendButtons, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_contact(
@@ -2387,13 +3412,13 @@ class MessagesResource(MessagesApi):
         *,
         client_ref: Optional[str] = ...,
         contact_id: Optional[int] = ...,
-        contacts: Sequence[Union[ContactBody, ContactBodyDict]],
+        contacts: Sequence[Union[models.ContactBody, ContactBodyDict]],
         country: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2404,25 +3429,51 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
 
     @overload
     def send_contact(
         self,
-        body: SendContact,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        contacts: Sequence[Union[models.ContactBody, ContactBodyDict]],
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
 
-    def send_contact(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_contact(
+        self,
+        body: models.SendContact,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
-        return call_with_fields(super().send_contact, SendContact, args, kwargs)
+
+    def send_contact(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends contacts that the recipient can save.'
+        return call_with_fields(super().send_contact, models.SendContact, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_list(
@@ -2436,12 +3487,12 @@ class MessagesResource(MessagesApi):
         footer_text: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
-        sections: Sequence[Union[ListSection, ListSectionDict]],
+        sections: Sequence[Union[models.ListSection, ListSectionDict]],
         send_at: Optional[datetime] = ...,
         title: str,
         ttl: Optional[int] = ...,
@@ -2451,25 +3502,55 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
 
     @overload
     def send_list(
         self,
-        body: SendList,
+        *,
+        button_text: str,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        description: str,
+        footer_text: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        sections: Sequence[Union[models.ListSection, ListSectionDict]],
+        send_at: Optional[datetime] = ...,
+        title: str,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
 
-    def send_list(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_list(
+        self,
+        body: models.SendList,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
-        return call_with_fields(super().send_list, SendList, args, kwargs)
+
+    def send_list(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends a menu from which the recipient chooses a row.'
+        return call_with_fields(super().send_list, models.SendList, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_location(
@@ -2484,9 +3565,9 @@ class MessagesResource(MessagesApi):
         latitude: Union[float, int],
         longitude: Union[float, int],
         name: Optional[str] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2497,25 +3578,54 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a location.'
 
     @overload
     def send_location(
         self,
-        body: SendLocation,
+        *,
+        address: Optional[str] = ...,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        latitude: Union[float, int],
+        longitude: Union[float, int],
+        name: Optional[str] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a location.'
 
-    def send_location(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_location(
+        self,
+        body: models.SendLocation,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends a location.'
-        return call_with_fields(super().send_location, SendLocation, args, kwargs)
+
+    def send_location(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends a location.'
+        return call_with_fields(super().send_location, models.SendLocation, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_media(
@@ -2530,39 +3640,69 @@ class MessagesResource(MessagesApi):
         last_seen_id: Optional[int] = ...,
         link: Optional[str] = ...,
         media_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
         ttl: Optional[int] = ...,
-        type: Optional[Union[MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
+        type: Optional[Union[models.MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a file.'
 
     @overload
     def send_media(
         self,
-        body: SendMedia,
+        *,
+        caption: Optional[str] = ...,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        filename: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        link: Optional[str] = ...,
+        media_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        type: Optional[Union[models.MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a file.'
 
-    def send_media(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_media(
+        self,
+        body: models.SendMedia,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends a file.'
-        return call_with_fields(super().send_media, SendMedia, args, kwargs)
+
+    def send_media(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends a file.'
+        return call_with_fields(super().send_media, models.SendMedia, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_message(
@@ -2576,9 +3716,9 @@ class MessagesResource(MessagesApi):
         last_seen_id: Optional[int] = ...,
         link_preview: Optional[bool] = ...,
         message_type: Optional[str] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2591,25 +3731,55 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentTextResponse:
+    ) -> models.SentTextResponse:
         'Sends a text message.'
 
     @overload
     def send_message(
         self,
-        body: SendMessage,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        link_preview: Optional[bool] = ...,
+        message_type: Optional[str] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentTextResponse:
+    ) -> models.SentTextResponse:
         'Sends a text message.'
 
-    def send_message(self, *args: Any, **kwargs: Any) -> SentTextResponse:
+    @overload
+    def send_message(
+        self,
+        body: models.SendMessage,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentTextResponse:
         'Sends a text message.'
-        return call_with_fields(super().send_message, SendMessage, args, kwargs)
+
+    def send_message(self, *args: Any, **kwargs: Any) -> models.SentTextResponse:
+        'Sends a text message.'
+        return call_with_fields(super().send_message, models.SendMessage, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_poll(
@@ -2621,9 +3791,9 @@ class MessagesResource(MessagesApi):
         instance: str,
         last_seen_id: Optional[int] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         selectable_count: Optional[int] = ...,
@@ -2636,25 +3806,53 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentPollResponse:
+    ) -> models.SentPollResponse:
         'Sends a poll.'
 
     @overload
     def send_poll(
         self,
-        body: SendPoll,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        selectable_count: Optional[int] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        values: List[str],
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentPollResponse:
+    ) -> models.SentPollResponse:
         'Sends a poll.'
 
-    def send_poll(self, *args: Any, **kwargs: Any) -> SentPollResponse:
+    @overload
+    def send_poll(
+        self,
+        body: models.SendPoll,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentPollResponse:
         'Sends a poll.'
-        return call_with_fields(super().send_poll, SendPoll, args, kwargs)
+
+    def send_poll(self, *args: Any, **kwargs: Any) -> models.SentPollResponse:
+        'Sends a poll.'
+        return call_with_fields(super().send_poll, models.SendPoll, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_raw(
@@ -2666,9 +3864,9 @@ class MessagesResource(MessagesApi):
         country: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2680,25 +3878,52 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         "Sends content in Meta's format."
 
     @overload
     def send_raw(
         self,
-        body: SendRaw,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        content: Optional[Any] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        type: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         "Sends content in Meta's format."
 
-    def send_raw(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_raw(
+        self,
+        body: models.SendRaw,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         "Sends content in Meta's format."
-        return call_with_fields(super().send_raw, SendRaw, args, kwargs)
+
+    def send_raw(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        "Sends content in Meta's format."
+        return call_with_fields(super().send_raw, models.SendRaw, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_reaction(
@@ -2706,10 +3931,10 @@ class MessagesResource(MessagesApi):
         *,
         client_ref: Optional[str] = ...,
         instance: str,
-        message_key: Union[MessageKey, MessageKeyDict],
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        message_key: Union[models.MessageKey, MessageKeyDict],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         reaction: str,
         send_at: Optional[datetime] = ...,
         ttl: Optional[int] = ...,
@@ -2719,25 +3944,47 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentReactionResponse:
+    ) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
 
     @overload
     def send_reaction(
         self,
-        body: SendReaction,
+        *,
+        client_ref: Optional[str] = ...,
+        number: str,
+        message_key: Union[models.MessageKey, MessageKeyDict],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        reaction: str,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentReactionResponse:
+    ) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
 
-    def send_reaction(self, *args: Any, **kwargs: Any) -> SentReactionResponse:
+    @overload
+    def send_reaction(
+        self,
+        body: models.SendReaction,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
-        return call_with_fields(super().send_reaction, SendReaction, args, kwargs)
+
+    def send_reaction(self, *args: Any, **kwargs: Any) -> models.SentReactionResponse:
+        'Reacts to an earlier message with an emoji.'
+        return call_with_fields(super().send_reaction, models.SendReaction, args, renamed(kwargs, API_NAMES))
 
     @overload
     def send_template(
@@ -2751,10 +3998,10 @@ class MessagesResource(MessagesApi):
         language: Optional[str] = ...,
         last_seen_id: Optional[int] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         parameters: Optional[Dict[str, str]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -2765,25 +4012,54 @@ class MessagesResource(MessagesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
 
     @overload
     def send_template(
         self,
-        body: SendTemplate,
+        *,
+        client_ref: Optional[str] = ...,
+        components: Optional[List[Dict[str, Any]]] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        language: Optional[str] = ...,
+        last_seen_id: Optional[int] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        parameters: Optional[Dict[str, str]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
 
-    def send_template(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    def send_template(
+        self,
+        body: models.SendTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
-        return call_with_fields(super().send_template, SendTemplate, args, kwargs)
+
+    def send_template(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
+        'Sends a template that WhatsApp approved.'
+        return call_with_fields(super().send_template, models.SendTemplate, args, renamed(kwargs, API_NAMES))
 
 
 class AsyncMessagesResource:
@@ -2800,7 +4076,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessageStatusResponse:
+    ) -> models.MessageStatusResponse:
         'Cancels a message that is not being sent yet.'
         return await self._threads.wrap(self._resource.cancel_message)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2813,7 +4089,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Deletes a sent message for everyone.'
         return await self._threads.wrap(self._resource.delete_message)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2829,24 +4105,24 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
 
     @overload
     async def edit_message(
         self,
         id: int,
-        body: MessageEdit,
+        body: models.MessageEdit,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
 
-    async def edit_message(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    async def edit_message(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Replaces a text that was sent in the last 15 minutes.'
         return await self._threads.wrap(self._resource.edit_message)(*args, **kwargs)
 
@@ -2858,7 +4134,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InboundResponse:
+    ) -> models.InboundResponse:
         'Shows a message that a person wrote.'
         return await self._threads.wrap(self._resource.get_inbound)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2870,7 +4146,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessageDetailResponse:
+    ) -> models.MessageDetailResponse:
         'Shows a message with its content and history.'
         return await self._threads.wrap(self._resource.get_message)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2882,7 +4158,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessageStatusResponse:
+    ) -> models.MessageStatusResponse:
         'Shows the status of a message.'
         return await self._threads.wrap(self._resource.get_message_status)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2894,7 +4170,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessageStatusesResponse:
+    ) -> models.MessageStatusesResponse:
         'Shows the status of up to 200 messages.'
         return await self._threads.wrap(self._resource.get_message_statuses)(ids=ids, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2906,7 +4182,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> VotesResponse:
+    ) -> models.VotesResponse:
         'Counts the votes of a poll.'
         return await self._threads.wrap(self._resource.get_message_votes)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -2920,10 +4196,11 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChangesResponse:
+    ) -> models.ChangesResponse:
         'Lists what happened since a cursor.'
         return await self._threads.wrap(self._resource.list_changes)(after=after, limit=limit, types=types, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
     async def list_inbound(
         self,
         page: Optional[int] = None,
@@ -2937,10 +4214,31 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> InboundPageResponse:
+    ) -> models.InboundPageResponse:
         'Lists messages that people wrote to you, newest first.'
-        return await self._threads.wrap(self._resource.list_inbound)(page=page, per_page=per_page, cursor=cursor, instance=instance, from_=from_, to=to, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def list_inbound(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.InboundPageResponse:
+        'Lists messages that people wrote to you, newest first.'
+
+    async def list_inbound(self, *args: Any, **kwargs: Any) -> models.InboundPageResponse:
+        'Lists messages that people wrote to you, newest first.'
+        return await self._threads.wrap(self._resource.list_inbound)(*args, **kwargs)
+
+    @overload
     def iter_inbound(
         self,
         *,
@@ -2954,16 +4252,40 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Inbound]:
+    ) -> AsyncIterator[models.Inbound]:
         """Yields the entries of all pages of `list_inbound`."""
-        return entries_async(self.list_inbound, 'data', per_page=per_page, cursor=cursor, instance=instance, from_=from_, to=to, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    def iter_inbound(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        number: Optional[str] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[models.Inbound]:
+        """Yields the entries of all pages of `list_inbound`."""
+
+    def iter_inbound(
+        self,
+        **kwargs: Any,
+    ) -> AsyncIterator[models.Inbound]:
+        """Yields the entries of all pages of `list_inbound`."""
+        return entries_async(self.list_inbound, 'data', **kwargs)
+
+    @overload
     async def list_messages(
         self,
         page: Optional[int] = None,
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
-        status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
         instance: Optional[str] = None,
         batch_id: Optional[int] = None,
         from_: Optional[date] = None,
@@ -2976,16 +4298,42 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> MessagePageResponse:
+    ) -> models.MessagePageResponse:
         'Lists messages, newest first.'
-        return await self._threads.wrap(self._resource.list_messages)(page=page, per_page=per_page, cursor=cursor, status=status, instance=instance, batch_id=batch_id, from_=from_, to=to, recipient=recipient, country=country, client_ref=client_ref, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def list_messages(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        number: Optional[str] = None,
+        campaign_id: Optional[int] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        recipient: Optional[str] = None,
+        country: Optional[str] = None,
+        client_ref: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.MessagePageResponse:
+        'Lists messages, newest first.'
+
+    async def list_messages(self, *args: Any, **kwargs: Any) -> models.MessagePageResponse:
+        'Lists messages, newest first.'
+        return await self._threads.wrap(self._resource.list_messages)(*args, **kwargs)
+
+    @overload
     def iter_messages(
         self,
         *,
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
-        status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
         instance: Optional[str] = None,
         batch_id: Optional[int] = None,
         from_: Optional[date] = None,
@@ -2998,9 +4346,37 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Message]:
+    ) -> AsyncIterator[models.Message]:
         """Yields the entries of all pages of `list_messages`."""
-        return entries_async(self.list_messages, 'data', per_page=per_page, cursor=cursor, status=status, instance=instance, batch_id=batch_id, from_=from_, to=to, recipient=recipient, country=country, client_ref=client_ref, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def iter_messages(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        status: Optional[Union[models.Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        number: Optional[str] = None,
+        campaign_id: Optional[int] = None,
+        from_: Optional[date] = None,
+        to: Optional[date] = None,
+        recipient: Optional[str] = None,
+        country: Optional[str] = None,
+        client_ref: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[models.Message]:
+        """Yields the entries of all pages of `list_messages`."""
+
+    def iter_messages(
+        self,
+        **kwargs: Any,
+    ) -> AsyncIterator[models.Message]:
+        """Yields the entries of all pages of `list_messages`."""
+        return entries_async(self.list_messages, 'data', **kwargs)
 
     async def read_inbound(
         self,
@@ -3011,7 +4387,7 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Marks a message as read, so that its sender sees blue ticks.'
         return await self._threads.wrap(self._resource.read_inbound)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3019,17 +4395,17 @@ class AsyncMessagesResource:
     async def send_bulk(
         self,
         *,
-        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
         instance: str,
         link_preview: Optional[bool] = ...,
-        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
-        messages: Sequence[Union[BulkMessage, BulkMessageDict]],
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        on_invalid: Optional[Union[OnInvalid, Literal['skip', 'reject']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        messages: Sequence[Union[models.BulkMessage, BulkMessageDict]],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_invalid: Optional[Union[models.OnInvalid, Literal['skip', 'reject']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         send_at: Optional[datetime] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
@@ -3040,23 +4416,51 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BulkSentResponse:
+    ) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
 
     @overload
     async def send_bulk(
         self,
-        body: SendBulk,
+        *,
+        channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        link_preview: Optional[bool] = ...,
+        media: Optional[Union[models.MediaChoice, MediaChoiceDict]] = ...,
+        messages: Sequence[Union[models.BulkMessage, BulkMessageDict]],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_invalid: Optional[Union[models.OnInvalid, Literal['skip', 'reject']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        send_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> BulkSentResponse:
+    ) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
 
-    async def send_bulk(self, *args: Any, **kwargs: Any) -> BulkSentResponse:
+    @overload
+    async def send_bulk(
+        self,
+        body: models.SendBulk,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BulkSentResponse:
+        'Sends up to 100 messages.'
+
+    async def send_bulk(self, *args: Any, **kwargs: Any) -> models.BulkSentResponse:
         'Sends up to 100 messages.'
         return await self._threads.wrap(self._resource.send_bulk)(*args, **kwargs)
 
@@ -3065,7 +4469,7 @@ class AsyncMessagesResource:
         self,
         *,
         body: str,
-        buttons: Sequence[Union[ButtonBody, ButtonBodyDict]],
+        buttons: Sequence[Union[models.ButtonBody, ButtonBodyDict]],
         client_ref: Optional[str] = ...,
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
@@ -3073,9 +4477,9 @@ class AsyncMessagesResource:
         header: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3086,23 +4490,52 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
 
     @overload
     async def send_buttons(
         self,
-        body: SendButtons,
+        *,
+        body: str,
+        buttons: Sequence[Union[models.ButtonBody, ButtonBodyDict]],
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        footer: Optional[str] = ...,
+        header: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
 
-    async def send_buttons(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_buttons(
+        self,
+        body: models.SendButtons,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends a text message with buttons.'
+
+    async def send_buttons(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends a text message with buttons.'
         return await self._threads.wrap(self._resource.send_buttons)(*args, **kwargs)
 
@@ -3112,13 +4545,13 @@ class AsyncMessagesResource:
         *,
         client_ref: Optional[str] = ...,
         contact_id: Optional[int] = ...,
-        contacts: Sequence[Union[ContactBody, ContactBodyDict]],
+        contacts: Sequence[Union[models.ContactBody, ContactBodyDict]],
         country: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3129,23 +4562,49 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
 
     @overload
     async def send_contact(
         self,
-        body: SendContact,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        contacts: Sequence[Union[models.ContactBody, ContactBodyDict]],
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
 
-    async def send_contact(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_contact(
+        self,
+        body: models.SendContact,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends contacts that the recipient can save.'
+
+    async def send_contact(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends contacts that the recipient can save.'
         return await self._threads.wrap(self._resource.send_contact)(*args, **kwargs)
 
@@ -3161,12 +4620,12 @@ class AsyncMessagesResource:
         footer_text: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
-        sections: Sequence[Union[ListSection, ListSectionDict]],
+        sections: Sequence[Union[models.ListSection, ListSectionDict]],
         send_at: Optional[datetime] = ...,
         title: str,
         ttl: Optional[int] = ...,
@@ -3176,23 +4635,53 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
 
     @overload
     async def send_list(
         self,
-        body: SendList,
+        *,
+        button_text: str,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        description: str,
+        footer_text: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        sections: Sequence[Union[models.ListSection, ListSectionDict]],
+        send_at: Optional[datetime] = ...,
+        title: str,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
 
-    async def send_list(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_list(
+        self,
+        body: models.SendList,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends a menu from which the recipient chooses a row.'
+
+    async def send_list(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends a menu from which the recipient chooses a row.'
         return await self._threads.wrap(self._resource.send_list)(*args, **kwargs)
 
@@ -3209,9 +4698,9 @@ class AsyncMessagesResource:
         latitude: Union[float, int],
         longitude: Union[float, int],
         name: Optional[str] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3222,23 +4711,52 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a location.'
 
     @overload
     async def send_location(
         self,
-        body: SendLocation,
+        *,
+        address: Optional[str] = ...,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        latitude: Union[float, int],
+        longitude: Union[float, int],
+        name: Optional[str] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a location.'
 
-    async def send_location(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_location(
+        self,
+        body: models.SendLocation,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends a location.'
+
+    async def send_location(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends a location.'
         return await self._threads.wrap(self._resource.send_location)(*args, **kwargs)
 
@@ -3255,37 +4773,67 @@ class AsyncMessagesResource:
         last_seen_id: Optional[int] = ...,
         link: Optional[str] = ...,
         media_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
         ttl: Optional[int] = ...,
-        type: Optional[Union[MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
+        type: Optional[Union[models.MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a file.'
 
     @overload
     async def send_media(
         self,
-        body: SendMedia,
+        *,
+        caption: Optional[str] = ...,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        filename: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        link: Optional[str] = ...,
+        media_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        type: Optional[Union[models.MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a file.'
 
-    async def send_media(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_media(
+        self,
+        body: models.SendMedia,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends a file.'
+
+    async def send_media(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends a file.'
         return await self._threads.wrap(self._resource.send_media)(*args, **kwargs)
 
@@ -3301,9 +4849,9 @@ class AsyncMessagesResource:
         last_seen_id: Optional[int] = ...,
         link_preview: Optional[bool] = ...,
         message_type: Optional[str] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3316,23 +4864,53 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentTextResponse:
+    ) -> models.SentTextResponse:
         'Sends a text message.'
 
     @overload
     async def send_message(
         self,
-        body: SendMessage,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        content: Optional[str] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        link_preview: Optional[bool] = ...,
+        message_type: Optional[str] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        template_id: Optional[int] = ...,
+        template_variables: Optional[Dict[str, str]] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentTextResponse:
+    ) -> models.SentTextResponse:
         'Sends a text message.'
 
-    async def send_message(self, *args: Any, **kwargs: Any) -> SentTextResponse:
+    @overload
+    async def send_message(
+        self,
+        body: models.SendMessage,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentTextResponse:
+        'Sends a text message.'
+
+    async def send_message(self, *args: Any, **kwargs: Any) -> models.SentTextResponse:
         'Sends a text message.'
         return await self._threads.wrap(self._resource.send_message)(*args, **kwargs)
 
@@ -3346,9 +4924,9 @@ class AsyncMessagesResource:
         instance: str,
         last_seen_id: Optional[int] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         selectable_count: Optional[int] = ...,
@@ -3361,23 +4939,51 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentPollResponse:
+    ) -> models.SentPollResponse:
         'Sends a poll.'
 
     @overload
     async def send_poll(
         self,
-        body: SendPoll,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        selectable_count: Optional[int] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        values: List[str],
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentPollResponse:
+    ) -> models.SentPollResponse:
         'Sends a poll.'
 
-    async def send_poll(self, *args: Any, **kwargs: Any) -> SentPollResponse:
+    @overload
+    async def send_poll(
+        self,
+        body: models.SendPoll,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentPollResponse:
+        'Sends a poll.'
+
+    async def send_poll(self, *args: Any, **kwargs: Any) -> models.SentPollResponse:
         'Sends a poll.'
         return await self._threads.wrap(self._resource.send_poll)(*args, **kwargs)
 
@@ -3391,9 +4997,9 @@ class AsyncMessagesResource:
         country: Optional[str] = ...,
         instance: str,
         last_seen_id: Optional[int] = ...,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3405,23 +5011,50 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         "Sends content in Meta's format."
 
     @overload
     async def send_raw(
         self,
-        body: SendRaw,
+        *,
+        client_ref: Optional[str] = ...,
+        contact_id: Optional[int] = ...,
+        content: Optional[Any] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        last_seen_id: Optional[int] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
+        type: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         "Sends content in Meta's format."
 
-    async def send_raw(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_raw(
+        self,
+        body: models.SendRaw,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        "Sends content in Meta's format."
+
+    async def send_raw(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         "Sends content in Meta's format."
         return await self._threads.wrap(self._resource.send_raw)(*args, **kwargs)
 
@@ -3431,10 +5064,10 @@ class AsyncMessagesResource:
         *,
         client_ref: Optional[str] = ...,
         instance: str,
-        message_key: Union[MessageKey, MessageKeyDict],
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        message_key: Union[models.MessageKey, MessageKeyDict],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         reaction: str,
         send_at: Optional[datetime] = ...,
         ttl: Optional[int] = ...,
@@ -3444,23 +5077,45 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentReactionResponse:
+    ) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
 
     @overload
     async def send_reaction(
         self,
-        body: SendReaction,
+        *,
+        client_ref: Optional[str] = ...,
+        number: str,
+        message_key: Union[models.MessageKey, MessageKeyDict],
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        reaction: str,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentReactionResponse:
+    ) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
 
-    async def send_reaction(self, *args: Any, **kwargs: Any) -> SentReactionResponse:
+    @overload
+    async def send_reaction(
+        self,
+        body: models.SendReaction,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentReactionResponse:
+        'Reacts to an earlier message with an emoji.'
+
+    async def send_reaction(self, *args: Any, **kwargs: Any) -> models.SentReactionResponse:
         'Reacts to an earlier message with an emoji.'
         return await self._threads.wrap(self._resource.send_reaction)(*args, **kwargs)
 
@@ -3476,10 +5131,10 @@ class AsyncMessagesResource:
         language: Optional[str] = ...,
         last_seen_id: Optional[int] = ...,
         name: str,
-        on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         parameters: Optional[Dict[str, str]] = ...,
-        priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
-        purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
         recipient: Optional[str] = ...,
         reply_to: Optional[str] = ...,
         send_at: Optional[datetime] = ...,
@@ -3490,26 +5145,57 @@ class AsyncMessagesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
 
     @overload
     async def send_template(
         self,
-        body: SendTemplate,
+        *,
+        client_ref: Optional[str] = ...,
+        components: Optional[List[Dict[str, Any]]] = ...,
+        contact_id: Optional[int] = ...,
+        country: Optional[str] = ...,
+        number: str,
+        language: Optional[str] = ...,
+        last_seen_id: Optional[int] = ...,
+        name: str,
+        on_ambiguous: Optional[Union[models.OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        parameters: Optional[Dict[str, str]] = ...,
+        priority: Optional[Union[models.Priority, Literal['high', 'normal']]] = ...,
+        purpose: Optional[Union[models.Purpose, Literal['marketing', 'service']]] = ...,
+        recipient: Optional[str] = ...,
+        reply_to: Optional[str] = ...,
+        send_at: Optional[datetime] = ...,
+        ttl: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SentMessageResponse:
+    ) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
 
-    async def send_template(self, *args: Any, **kwargs: Any) -> SentMessageResponse:
+    @overload
+    async def send_template(
+        self,
+        body: models.SendTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.SentMessageResponse:
+        'Sends a template that WhatsApp approved.'
+
+    async def send_template(self, *args: Any, **kwargs: Any) -> models.SentMessageResponse:
         'Sends a template that WhatsApp approved.'
         return await self._threads.wrap(self._resource.send_template)(*args, **kwargs)
 
+
+from zajil.generated import PeopleApi
 
 class PeopleResource(PeopleApi):
     def iter_person_messages(
@@ -3525,7 +5211,7 @@ class PeopleResource(PeopleApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[PersonMessage]:
+    ) -> Iterator[models.PersonMessage]:
         """Yields the entries of all pages of `get_person`."""
         return entries(self.get_person, 'messages', address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3544,7 +5230,7 @@ class AsyncPeopleResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ErasureResponse:
+    ) -> models.ErasureResponse:
         'Erases a person.'
         return await self._threads.wrap(self._resource.erase_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3557,7 +5243,7 @@ class AsyncPeopleResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PersonExportResponse:
+    ) -> models.PersonExportResponse:
         'Exports all that the account holds about a person.'
         return await self._threads.wrap(self._resource.export_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3573,7 +5259,7 @@ class AsyncPeopleResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PersonDetailResponse:
+    ) -> models.PersonDetailResponse:
         'Shows a person.'
         return await self._threads.wrap(self._resource.get_person)(address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3590,10 +5276,12 @@ class AsyncPeopleResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[PersonMessage]:
+    ) -> AsyncIterator[models.PersonMessage]:
         """Yields the entries of all pages of `get_person`."""
         return entries_async(self.get_person, 'messages', address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+
+from zajil.generated import SuppressionsApi
 
 class SuppressionsResource(SuppressionsApi):
     @overload
@@ -3602,32 +5290,32 @@ class SuppressionsResource(SuppressionsApi):
         *,
         country: Optional[str] = ...,
         phone_number: str,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
 
     @overload
     def confirm_possible_opt_out(
         self,
-        body: ConfirmedOptOut,
+        body: models.ConfirmedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
 
-    def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
-        return call_with_fields(super().confirm_possible_opt_out, ConfirmedOptOut, args, kwargs)
+        return call_with_fields(super().confirm_possible_opt_out, models.ConfirmedOptOut, args, renamed(kwargs, API_NAMES))
 
     @overload
     def create_suppression(
@@ -3636,32 +5324,36 @@ class SuppressionsResource(SuppressionsApi):
         country: Optional[str] = ...,
         phone_number: str,
         reason: Optional[str] = ...,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SuppressionResponse:
+    ) -> models.SuppressionResponse:
         'Opts a recipient out.'
 
     @overload
     def create_suppression(
         self,
-        body: NewSuppression,
+        body: models.NewSuppression,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SuppressionResponse:
+    ) -> models.SuppressionResponse:
         'Opts a recipient out.'
 
-    def create_suppression(self, *args: Any, **kwargs: Any) -> SuppressionResponse:
+    def create_suppression(self, *args: Any, **kwargs: Any) -> models.SuppressionResponse:
         'Opts a recipient out.'
-        return call_with_fields(super().create_suppression, NewSuppression, args, kwargs)
+        return call_with_fields(super().create_suppression, models.NewSuppression, args, renamed(kwargs, API_NAMES))
+
+    create_opt_out = create_suppression
+
+    delete_opt_out = SuppressionsApi.delete_suppression
 
     @overload
     def dismiss_possible_opt_out(
@@ -3675,25 +5367,27 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
 
     @overload
     def dismiss_possible_opt_out(
         self,
-        body: DismissedOptOut,
+        body: models.DismissedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
 
-    def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
-        return call_with_fields(super().dismiss_possible_opt_out, DismissedOptOut, args, kwargs)
+        return call_with_fields(super().dismiss_possible_opt_out, models.DismissedOptOut, args, renamed(kwargs, API_NAMES))
+
+    import_opt_outs = SuppressionsApi.import_suppressions
 
     @overload
     def lift_doubtful_opt_out(
@@ -3707,25 +5401,25 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
 
     @overload
     def lift_doubtful_opt_out(
         self,
-        body: LiftedOptOut,
+        body: models.LiftedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
 
-    def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
-        return call_with_fields(super().lift_doubtful_opt_out, LiftedOptOut, args, kwargs)
+        return call_with_fields(super().lift_doubtful_opt_out, models.LiftedOptOut, args, renamed(kwargs, API_NAMES))
 
     def iter_doubtful_opt_outs(
         self,
@@ -3737,7 +5431,7 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[DoubtfulOptOut]:
+    ) -> Iterator[models.DoubtfulOptOut]:
         """Yields the entries of all pages of `list_doubtful_opt_outs`."""
         return entries(self.list_doubtful_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3751,9 +5445,11 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[PossibleOptOut]:
+    ) -> Iterator[models.PossibleOptOut]:
         """Yields the entries of all pages of `list_possible_opt_outs`."""
         return entries(self.list_possible_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    list_opt_outs = SuppressionsApi.list_suppressions
 
     def iter_suppressions(
         self,
@@ -3765,9 +5461,11 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Suppression]:
+    ) -> Iterator[models.Suppression]:
         """Yields the entries of all pages of `list_suppressions`."""
         return entries(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    iter_opt_outs = iter_suppressions
 
 
 class AsyncSuppressionsResource:
@@ -3781,30 +5479,30 @@ class AsyncSuppressionsResource:
         *,
         country: Optional[str] = ...,
         phone_number: str,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
 
     @overload
     async def confirm_possible_opt_out(
         self,
-        body: ConfirmedOptOut,
+        body: models.ConfirmedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
 
-    async def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    async def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Confirms a possible opt-out.'
         return await self._threads.wrap(self._resource.confirm_possible_opt_out)(*args, **kwargs)
 
@@ -3815,32 +5513,34 @@ class AsyncSuppressionsResource:
         country: Optional[str] = ...,
         phone_number: str,
         reason: Optional[str] = ...,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SuppressionResponse:
+    ) -> models.SuppressionResponse:
         'Opts a recipient out.'
 
     @overload
     async def create_suppression(
         self,
-        body: NewSuppression,
+        body: models.NewSuppression,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SuppressionResponse:
+    ) -> models.SuppressionResponse:
         'Opts a recipient out.'
 
-    async def create_suppression(self, *args: Any, **kwargs: Any) -> SuppressionResponse:
+    async def create_suppression(self, *args: Any, **kwargs: Any) -> models.SuppressionResponse:
         'Opts a recipient out.'
         return await self._threads.wrap(self._resource.create_suppression)(*args, **kwargs)
+
+    create_opt_out = create_suppression
 
     async def delete_suppression(
         self,
@@ -3851,9 +5551,11 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Removes an opt-out.'
         return await self._threads.wrap(self._resource.delete_suppression)(phone=phone, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    delete_opt_out = delete_suppression
 
     @overload
     async def dismiss_possible_opt_out(
@@ -3867,45 +5569,47 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
 
     @overload
     async def dismiss_possible_opt_out(
         self,
-        body: DismissedOptOut,
+        body: models.DismissedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
 
-    async def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    async def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
         return await self._threads.wrap(self._resource.dismiss_possible_opt_out)(*args, **kwargs)
 
     async def import_suppressions(
         self,
         body: Union[bytes, str, Tuple[str, bytes]],
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = None,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = None,
         reason: Optional[str] = None,
         recipient_column: Optional[str] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
-        hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        hidden_rows: Optional[Union[models.HiddenRows, Literal['skip', 'include']]] = None,
         only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
-    ) -> ImportedResponse:
+        date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> models.ImportedResponse:
         'Opts out all recipients of a list.'
         return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
+
+    import_opt_outs = import_suppressions
 
     @overload
     async def lift_doubtful_opt_out(
@@ -3919,23 +5623,23 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
 
     @overload
     async def lift_doubtful_opt_out(
         self,
-        body: LiftedOptOut,
+        body: models.LiftedOptOut,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> OptOutDecisionResponse:
+    ) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
 
-    async def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+    async def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Lifts a doubtful opt-out.'
         return await self._threads.wrap(self._resource.lift_doubtful_opt_out)(*args, **kwargs)
 
@@ -3948,7 +5652,7 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DoubtfulOptOutsResponse:
+    ) -> models.DoubtfulOptOutsResponse:
         'Lists opt-outs that only a word such as "Cancel" has caused.'
         return await self._threads.wrap(self._resource.list_doubtful_opt_outs)(per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3962,7 +5666,7 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[DoubtfulOptOut]:
+    ) -> AsyncIterator[models.DoubtfulOptOut]:
         """Yields the entries of all pages of `list_doubtful_opt_outs`."""
         return entries_async(self.list_doubtful_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3976,7 +5680,7 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> PossibleOptOutPageResponse:
+    ) -> models.PossibleOptOutPageResponse:
         'Lists replies that probably ask to stop.'
         return await self._threads.wrap(self._resource.list_possible_opt_outs)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -3990,7 +5694,7 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[PossibleOptOut]:
+    ) -> AsyncIterator[models.PossibleOptOut]:
         """Yields the entries of all pages of `list_possible_opt_outs`."""
         return entries_async(self.list_possible_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4004,9 +5708,11 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> SuppressionPageResponse:
+    ) -> models.SuppressionPageResponse:
         'Lists recipients who opted out.'
         return await self._threads.wrap(self._resource.list_suppressions)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    list_opt_outs = list_suppressions
 
     def iter_suppressions(
         self,
@@ -4018,17 +5724,21 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Suppression]:
+    ) -> AsyncIterator[models.Suppression]:
         """Yields the entries of all pages of `list_suppressions`."""
         return entries_async(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    iter_opt_outs = iter_suppressions
+
+
+from zajil.generated import TemplatesApi
 
 class TemplatesResource(TemplatesApi):
     @overload
     def create_channel_template(
         self,
         *,
-        category: Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']],
+        category: Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']],
         components: Optional[List[Dict[str, Any]]] = ...,
         degrees_of_freedom_spec: Optional[Dict[str, Any]] = ...,
         display_format: Optional[str] = ...,
@@ -4041,7 +5751,7 @@ class TemplatesResource(TemplatesApi):
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
         optimization_spec: Optional[Dict[str, Any]] = ...,
-        stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -4049,25 +5759,53 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
 
     @overload
     def create_channel_template(
         self,
-        body: NewChannelTemplate,
+        *,
+        category: Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']],
+        components: Optional[List[Dict[str, Any]]] = ...,
+        degrees_of_freedom_spec: Optional[Dict[str, Any]] = ...,
+        display_format: Optional[str] = ...,
+        examples: Optional[Dict[str, str]] = ...,
+        number: str,
+        language: str,
+        library_template_body_inputs: Optional[Dict[str, Any]] = ...,
+        library_template_button_inputs: Optional[List[Dict[str, Any]]] = ...,
+        library_template_name: Optional[str] = ...,
+        message_send_ttl_seconds: Optional[int] = ...,
+        name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
 
-    def create_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    def create_channel_template(
+        self,
+        body: models.NewChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
-        return call_with_fields(super().create_channel_template, NewChannelTemplate, args, kwargs)
+
+    def create_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
+        'Creates a template at the channel of an instance.'
+        return call_with_fields(super().create_channel_template, models.NewChannelTemplate, args, renamed(kwargs, API_NAMES))
 
     @overload
     def create_template(
@@ -4082,25 +5820,25 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplateResponse:
+    ) -> models.TemplateResponse:
         'Creates a template.'
 
     @overload
     def create_template(
         self,
-        body: NewTemplate,
+        body: models.NewTemplate,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplateResponse:
+    ) -> models.TemplateResponse:
         'Creates a template.'
 
-    def create_template(self, *args: Any, **kwargs: Any) -> TemplateResponse:
+    def create_template(self, *args: Any, **kwargs: Any) -> models.TemplateResponse:
         'Creates a template.'
-        return call_with_fields(super().create_template, NewTemplate, args, kwargs)
+        return call_with_fields(super().create_template, models.NewTemplate, args, renamed(kwargs, API_NAMES))
 
     @overload
     def declare_stop_button(
@@ -4109,30 +5847,46 @@ class TemplatesResource(TemplatesApi):
         instance: str,
         label: str,
         name: str,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DeclaredStopButtonResponse:
+    ) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
 
     @overload
     def declare_stop_button(
         self,
-        body: NewStopButton,
+        *,
+        number: str,
+        label: str,
+        name: str,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DeclaredStopButtonResponse:
+    ) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
 
-    def declare_stop_button(self, *args: Any, **kwargs: Any) -> DeclaredStopButtonResponse:
+    @overload
+    def declare_stop_button(
+        self,
+        body: models.NewStopButton,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
-        return call_with_fields(super().declare_stop_button, NewStopButton, args, kwargs)
+
+    def declare_stop_button(self, *args: Any, **kwargs: Any) -> models.DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+        return call_with_fields(super().declare_stop_button, models.NewStopButton, args, renamed(kwargs, API_NAMES))
 
     @overload
     def delete_channel_template(
@@ -4147,31 +5901,47 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes one language of a template at its channel.'
 
     @overload
     def delete_channel_template(
         self,
-        body: NamedChannelTemplate,
+        *,
+        number: str,
+        language: Optional[str] = ...,
+        name: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes one language of a template at its channel.'
 
-    def delete_channel_template(self, *args: Any, **kwargs: Any) -> Done:
+    @overload
+    def delete_channel_template(
+        self,
+        body: models.NamedChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.Done:
         'Deletes one language of a template at its channel.'
-        return call_with_fields(super().delete_channel_template, NamedChannelTemplate, args, kwargs)
+
+    def delete_channel_template(self, *args: Any, **kwargs: Any) -> models.Done:
+        'Deletes one language of a template at its channel.'
+        return call_with_fields(super().delete_channel_template, models.NamedChannelTemplate, args, renamed(kwargs, API_NAMES))
 
     @overload
     def edit_channel_template(
         self,
         *,
-        category: Optional[Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
+        category: Optional[Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
         components: Optional[List[Dict[str, Any]]] = ...,
         examples: Optional[Dict[str, str]] = ...,
         instance: str,
@@ -4179,32 +5949,82 @@ class TemplatesResource(TemplatesApi):
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
         optimization_spec: Optional[Dict[str, Any]] = ...,
-        stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
 
     @overload
     def edit_channel_template(
         self,
-        body: EditChannelTemplate,
+        *,
+        category: Optional[Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
+        components: Optional[List[Dict[str, Any]]] = ...,
+        examples: Optional[Dict[str, str]] = ...,
+        number: str,
+        language: Optional[str] = ...,
+        message_send_ttl_seconds: Optional[int] = ...,
+        name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
 
-    def edit_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    def edit_channel_template(
+        self,
+        body: models.EditChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
-        return call_with_fields(super().edit_channel_template, EditChannelTemplate, args, kwargs)
+
+    def edit_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
+        'Replaces the content of a template at its channel.'
+        return call_with_fields(super().edit_channel_template, models.EditChannelTemplate, args, renamed(kwargs, API_NAMES))
+
+    @overload
+    def list_channel_templates(
+        self,
+        instance: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateListResponse:
+        'Lists the templates of the channels, with their status.'
+
+    @overload
+    def list_channel_templates(
+        self,
+        number: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateListResponse:
+        'Lists the templates of the channels, with their status.'
+
+    def list_channel_templates(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateListResponse:
+        'Lists the templates of the channels, with their status.'
+        return super().list_channel_templates(*args, **renamed(kwargs, API_NAMES))
 
     def iter_templates(
         self,
@@ -4216,7 +6036,7 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Template]:
+    ) -> Iterator[models.Template]:
         """Yields the entries of all pages of `list_templates`."""
         return entries(self.list_templates, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4232,25 +6052,25 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Removes the declaration of a stop button.'
 
     @overload
     def remove_stop_button(
         self,
-        body: NamedStopButton,
+        body: models.NamedStopButton,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Removes the declaration of a stop button.'
 
-    def remove_stop_button(self, *args: Any, **kwargs: Any) -> Done:
+    def remove_stop_button(self, *args: Any, **kwargs: Any) -> models.Done:
         'Removes the declaration of a stop button.'
-        return call_with_fields(super().remove_stop_button, NamedStopButton, args, kwargs)
+        return call_with_fields(super().remove_stop_button, models.NamedStopButton, args, renamed(kwargs, API_NAMES))
 
     @overload
     def sync_channel_templates(
@@ -4262,24 +6082,37 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateListResponse:
+    ) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
 
     @overload
     def sync_channel_templates(
         self,
-        body: SyncTemplates,
+        *,
+        number: str,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateListResponse:
+    ) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
 
-    def sync_channel_templates(self, *args: Any, **kwargs: Any) -> ChannelTemplateListResponse:
+    @overload
+    def sync_channel_templates(
+        self,
+        body: models.SyncTemplates,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
-        return call_with_fields(super().sync_channel_templates, SyncTemplates, args, kwargs)
+
+    def sync_channel_templates(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateListResponse:
+        'Reads the templates of an instance from its channel.'
+        return call_with_fields(super().sync_channel_templates, models.SyncTemplates, args, renamed(kwargs, API_NAMES))
 
     @overload
     def unpause_channel_template(
@@ -4294,25 +6127,41 @@ class TemplatesResource(TemplatesApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
 
     @overload
     def unpause_channel_template(
         self,
-        body: NamedChannelTemplate,
+        *,
+        number: str,
+        language: Optional[str] = ...,
+        name: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
 
-    def unpause_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    def unpause_channel_template(
+        self,
+        body: models.NamedChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
-        return call_with_fields(super().unpause_channel_template, NamedChannelTemplate, args, kwargs)
+
+    def unpause_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
+        'Ends the pause of a template.'
+        return call_with_fields(super().unpause_channel_template, models.NamedChannelTemplate, args, renamed(kwargs, API_NAMES))
 
 
 class AsyncTemplatesResource:
@@ -4324,7 +6173,7 @@ class AsyncTemplatesResource:
     async def create_channel_template(
         self,
         *,
-        category: Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']],
+        category: Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']],
         components: Optional[List[Dict[str, Any]]] = ...,
         degrees_of_freedom_spec: Optional[Dict[str, Any]] = ...,
         display_format: Optional[str] = ...,
@@ -4337,7 +6186,7 @@ class AsyncTemplatesResource:
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
         optimization_spec: Optional[Dict[str, Any]] = ...,
-        stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -4345,23 +6194,51 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
 
     @overload
     async def create_channel_template(
         self,
-        body: NewChannelTemplate,
+        *,
+        category: Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']],
+        components: Optional[List[Dict[str, Any]]] = ...,
+        degrees_of_freedom_spec: Optional[Dict[str, Any]] = ...,
+        display_format: Optional[str] = ...,
+        examples: Optional[Dict[str, str]] = ...,
+        number: str,
+        language: str,
+        library_template_body_inputs: Optional[Dict[str, Any]] = ...,
+        library_template_button_inputs: Optional[List[Dict[str, Any]]] = ...,
+        library_template_name: Optional[str] = ...,
+        message_send_ttl_seconds: Optional[int] = ...,
+        name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
 
-    async def create_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    async def create_channel_template(
+        self,
+        body: models.NewChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
+        'Creates a template at the channel of an instance.'
+
+    async def create_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
         'Creates a template at the channel of an instance.'
         return await self._threads.wrap(self._resource.create_channel_template)(*args, **kwargs)
 
@@ -4378,23 +6255,23 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplateResponse:
+    ) -> models.TemplateResponse:
         'Creates a template.'
 
     @overload
     async def create_template(
         self,
-        body: NewTemplate,
+        body: models.NewTemplate,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplateResponse:
+    ) -> models.TemplateResponse:
         'Creates a template.'
 
-    async def create_template(self, *args: Any, **kwargs: Any) -> TemplateResponse:
+    async def create_template(self, *args: Any, **kwargs: Any) -> models.TemplateResponse:
         'Creates a template.'
         return await self._threads.wrap(self._resource.create_template)(*args, **kwargs)
 
@@ -4405,28 +6282,44 @@ class AsyncTemplatesResource:
         instance: str,
         label: str,
         name: str,
-        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DeclaredStopButtonResponse:
+    ) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
 
     @overload
     async def declare_stop_button(
         self,
-        body: NewStopButton,
+        *,
+        number: str,
+        label: str,
+        name: str,
+        scope: Optional[Union[models.OptOutScope, Literal['all', 'marketing']]] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DeclaredStopButtonResponse:
+    ) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
 
-    async def declare_stop_button(self, *args: Any, **kwargs: Any) -> DeclaredStopButtonResponse:
+    @overload
+    async def declare_stop_button(
+        self,
+        body: models.NewStopButton,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+
+    async def declare_stop_button(self, *args: Any, **kwargs: Any) -> models.DeclaredStopButtonResponse:
         'Declares that a quick reply of a template opts out.'
         return await self._threads.wrap(self._resource.declare_stop_button)(*args, **kwargs)
 
@@ -4443,23 +6336,39 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes one language of a template at its channel.'
 
     @overload
     async def delete_channel_template(
         self,
-        body: NamedChannelTemplate,
+        *,
+        number: str,
+        language: Optional[str] = ...,
+        name: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes one language of a template at its channel.'
 
-    async def delete_channel_template(self, *args: Any, **kwargs: Any) -> Done:
+    @overload
+    async def delete_channel_template(
+        self,
+        body: models.NamedChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.Done:
+        'Deletes one language of a template at its channel.'
+
+    async def delete_channel_template(self, *args: Any, **kwargs: Any) -> models.Done:
         'Deletes one language of a template at its channel.'
         return await self._threads.wrap(self._resource.delete_channel_template)(*args, **kwargs)
 
@@ -4467,7 +6376,7 @@ class AsyncTemplatesResource:
     async def edit_channel_template(
         self,
         *,
-        category: Optional[Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
+        category: Optional[Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
         components: Optional[List[Dict[str, Any]]] = ...,
         examples: Optional[Dict[str, str]] = ...,
         instance: str,
@@ -4475,30 +6384,52 @@ class AsyncTemplatesResource:
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
         optimization_spec: Optional[Dict[str, Any]] = ...,
-        stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
 
     @overload
     async def edit_channel_template(
         self,
-        body: EditChannelTemplate,
+        *,
+        category: Optional[Union[models.TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
+        components: Optional[List[Dict[str, Any]]] = ...,
+        examples: Optional[Dict[str, str]] = ...,
+        number: str,
+        language: Optional[str] = ...,
+        message_send_ttl_seconds: Optional[int] = ...,
+        name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
+        stop_buttons: Optional[Sequence[Union[models.StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
 
-    async def edit_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    async def edit_channel_template(
+        self,
+        body: models.EditChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
+        'Replaces the content of a template at its channel.'
+
+    async def edit_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
         'Replaces the content of a template at its channel.'
         return await self._threads.wrap(self._resource.edit_channel_template)(*args, **kwargs)
 
@@ -4510,10 +6441,11 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplateResponse:
+    ) -> models.TemplateResponse:
         'Shows a template.'
         return await self._threads.wrap(self._resource.get_template)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
     async def list_channel_templates(
         self,
         instance: Optional[str] = None,
@@ -4522,9 +6454,24 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateListResponse:
+    ) -> models.ChannelTemplateListResponse:
         'Lists the templates of the channels, with their status.'
-        return await self._threads.wrap(self._resource.list_channel_templates)(instance=instance, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def list_channel_templates(
+        self,
+        number: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateListResponse:
+        'Lists the templates of the channels, with their status.'
+
+    async def list_channel_templates(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateListResponse:
+        'Lists the templates of the channels, with their status.'
+        return await self._threads.wrap(self._resource.list_channel_templates)(*args, **kwargs)
 
     async def list_stop_buttons(
         self,
@@ -4533,7 +6480,7 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> DeclaredStopButtonListResponse:
+    ) -> models.DeclaredStopButtonListResponse:
         'Lists the declared stop buttons.'
         return await self._threads.wrap(self._resource.list_stop_buttons)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4547,7 +6494,7 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> TemplatePageResponse:
+    ) -> models.TemplatePageResponse:
         'Lists templates, newest first.'
         return await self._threads.wrap(self._resource.list_templates)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4561,7 +6508,7 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Template]:
+    ) -> AsyncIterator[models.Template]:
         """Yields the entries of all pages of `list_templates`."""
         return entries_async(self.list_templates, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4577,23 +6524,23 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Removes the declaration of a stop button.'
 
     @overload
     async def remove_stop_button(
         self,
-        body: NamedStopButton,
+        body: models.NamedStopButton,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Removes the declaration of a stop button.'
 
-    async def remove_stop_button(self, *args: Any, **kwargs: Any) -> Done:
+    async def remove_stop_button(self, *args: Any, **kwargs: Any) -> models.Done:
         'Removes the declaration of a stop button.'
         return await self._threads.wrap(self._resource.remove_stop_button)(*args, **kwargs)
 
@@ -4607,22 +6554,35 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateListResponse:
+    ) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
 
     @overload
     async def sync_channel_templates(
         self,
-        body: SyncTemplates,
+        *,
+        number: str,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateListResponse:
+    ) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
 
-    async def sync_channel_templates(self, *args: Any, **kwargs: Any) -> ChannelTemplateListResponse:
+    @overload
+    async def sync_channel_templates(
+        self,
+        body: models.SyncTemplates,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateListResponse:
+        'Reads the templates of an instance from its channel.'
+
+    async def sync_channel_templates(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateListResponse:
         'Reads the templates of an instance from its channel.'
         return await self._threads.wrap(self._resource.sync_channel_templates)(*args, **kwargs)
 
@@ -4639,26 +6599,44 @@ class AsyncTemplatesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
 
     @overload
     async def unpause_channel_template(
         self,
-        body: NamedChannelTemplate,
+        *,
+        number: str,
+        language: Optional[str] = ...,
+        name: str,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ChannelTemplateResponse:
+    ) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
 
-    async def unpause_channel_template(self, *args: Any, **kwargs: Any) -> ChannelTemplateResponse:
+    @overload
+    async def unpause_channel_template(
+        self,
+        body: models.NamedChannelTemplate,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ChannelTemplateResponse:
+        'Ends the pause of a template.'
+
+    async def unpause_channel_template(self, *args: Any, **kwargs: Any) -> models.ChannelTemplateResponse:
         'Ends the pause of a template.'
         return await self._threads.wrap(self._resource.unpause_channel_template)(*args, **kwargs)
 
+
+from zajil.generated import WebhooksApi
 
 class WebhooksResource(WebhooksApi):
     @overload
@@ -4668,13 +6646,13 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
-        format: Optional[Union[WebhookFormat, Literal['zajil', 'meta']]] = ...,
+        format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
         skip_batch_statuses: Optional[bool] = ...,
-        statuses: Optional[Union[StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
         url: str,
         verify_token: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
@@ -4683,25 +6661,50 @@ class WebhooksResource(WebhooksApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Creates a webhook.'
 
     @overload
     def create_webhook(
         self,
-        body: NewWebhook,
+        *,
+        accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
+        enabled: Optional[bool] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events_per_post: Optional[int] = ...,
+        format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
+        headers: Optional[Dict[str, str]] = ...,
+        numbers: Optional[List[str]] = ...,
+        skip_campaign_statuses: Optional[bool] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        url: str,
+        verify_token: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Creates a webhook.'
 
-    def create_webhook(self, *args: Any, **kwargs: Any) -> WebhookResponse:
+    @overload
+    def create_webhook(
+        self,
+        body: models.NewWebhook,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.WebhookResponse:
         'Creates a webhook.'
-        return call_with_fields(super().create_webhook, NewWebhook, args, kwargs)
+
+    def create_webhook(self, *args: Any, **kwargs: Any) -> models.WebhookResponse:
+        'Creates a webhook.'
+        return call_with_fields(super().create_webhook, models.NewWebhook, args, renamed(kwargs, API_NAMES))
 
     def iter_webhook_deliveries(
         self,
@@ -4715,7 +6718,7 @@ class WebhooksResource(WebhooksApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[WebhookDelivery]:
+    ) -> Iterator[models.WebhookDelivery]:
         """Yields the entries of all pages of `list_webhook_deliveries`."""
         return entries(self.list_webhook_deliveries, 'data', id=id, per_page=per_page, cursor=cursor, before=before, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4729,7 +6732,7 @@ class WebhooksResource(WebhooksApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Iterator[Webhook]:
+    ) -> Iterator[models.Webhook]:
         """Yields the entries of all pages of `list_webhooks`."""
         return entries(self.list_webhooks, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4746,59 +6749,59 @@ class WebhooksResource(WebhooksApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Sends one event again, or all events since a time.'
 
     @overload
     def resend_webhook_events(
         self,
         id: int,
-        body: WebhookResend,
+        body: models.WebhookResend,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Sends one event again, or all events since a time.'
 
-    def resend_webhook_events(self, *args: Any, **kwargs: Any) -> Done:
+    def resend_webhook_events(self, *args: Any, **kwargs: Any) -> models.Done:
         'Sends one event again, or all events since a time.'
-        return call_with_fields(super().resend_webhook_events, WebhookResend, args, kwargs)
+        return call_with_fields(super().resend_webhook_events, models.WebhookResend, args, renamed(kwargs, API_NAMES))
 
     @overload
     def test_webhook(
         self,
         id: int,
         *,
-        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
+        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ReceiverAnswerResponse:
+    ) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
 
     @overload
     def test_webhook(
         self,
         id: int,
-        body: WebhookTest,
+        body: models.WebhookTest,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ReceiverAnswerResponse:
+    ) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
 
-    def test_webhook(self, *args: Any, **kwargs: Any) -> ReceiverAnswerResponse:
+    def test_webhook(self, *args: Any, **kwargs: Any) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
-        return call_with_fields(super().test_webhook, WebhookTest, args, kwargs)
+        return call_with_fields(super().test_webhook, models.WebhookTest, args, renamed(kwargs, API_NAMES))
 
     @overload
     def update_webhook(
@@ -4808,12 +6811,12 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
         skip_batch_statuses: Optional[bool] = ...,
-        statuses: Optional[Union[StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
         url: Optional[str] = ...,
         verify_token: Optional[str] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -4821,25 +6824,49 @@ class WebhooksResource(WebhooksApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
 
     @overload
     def update_webhook(
         self,
         id: int,
-        body: WebhookChange,
+        *,
+        accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
+        enabled: Optional[bool] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events_per_post: Optional[int] = ...,
+        headers: Optional[Dict[str, str]] = ...,
+        numbers: Optional[List[str]] = ...,
+        skip_campaign_statuses: Optional[bool] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        url: Optional[str] = ...,
+        verify_token: Optional[str] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
 
-    def update_webhook(self, *args: Any, **kwargs: Any) -> WebhookResponse:
+    @overload
+    def update_webhook(
+        self,
+        id: int,
+        body: models.WebhookChange,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
-        return call_with_fields(super().update_webhook, WebhookChange, args, kwargs)
+
+    def update_webhook(self, *args: Any, **kwargs: Any) -> models.WebhookResponse:
+        'Updates the given fields of a webhook.'
+        return call_with_fields(super().update_webhook, models.WebhookChange, args, renamed(kwargs, API_NAMES))
 
 
 class AsyncWebhooksResource:
@@ -4854,13 +6881,13 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
-        format: Optional[Union[WebhookFormat, Literal['zajil', 'meta']]] = ...,
+        format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
         skip_batch_statuses: Optional[bool] = ...,
-        statuses: Optional[Union[StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
         url: str,
         verify_token: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
@@ -4869,23 +6896,48 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Creates a webhook.'
 
     @overload
     async def create_webhook(
         self,
-        body: NewWebhook,
+        *,
+        accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
+        enabled: Optional[bool] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events_per_post: Optional[int] = ...,
+        format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
+        headers: Optional[Dict[str, str]] = ...,
+        numbers: Optional[List[str]] = ...,
+        skip_campaign_statuses: Optional[bool] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        url: str,
+        verify_token: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Creates a webhook.'
 
-    async def create_webhook(self, *args: Any, **kwargs: Any) -> WebhookResponse:
+    @overload
+    async def create_webhook(
+        self,
+        body: models.NewWebhook,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.WebhookResponse:
+        'Creates a webhook.'
+
+    async def create_webhook(self, *args: Any, **kwargs: Any) -> models.WebhookResponse:
         'Creates a webhook.'
         return await self._threads.wrap(self._resource.create_webhook)(*args, **kwargs)
 
@@ -4897,7 +6949,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Deletes a webhook with the log of its deliveries.'
         return await self._threads.wrap(self._resource.delete_webhook)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4909,7 +6961,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Shows a webhook.'
         return await self._threads.wrap(self._resource.get_webhook)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4925,7 +6977,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookDeliveryPageResponse:
+    ) -> models.WebhookDeliveryPageResponse:
         'Lists the events that were posted to a webhook.'
         return await self._threads.wrap(self._resource.list_webhook_deliveries)(id=id, page=page, per_page=per_page, cursor=cursor, before=before, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4941,7 +6993,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[WebhookDelivery]:
+    ) -> AsyncIterator[models.WebhookDelivery]:
         """Yields the entries of all pages of `list_webhook_deliveries`."""
         return entries_async(self.list_webhook_deliveries, 'data', id=id, per_page=per_page, cursor=cursor, before=before, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4955,7 +7007,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookPageResponse:
+    ) -> models.WebhookPageResponse:
         'Lists webhooks, newest first.'
         return await self._threads.wrap(self._resource.list_webhooks)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4969,7 +7021,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> AsyncIterator[Webhook]:
+    ) -> AsyncIterator[models.Webhook]:
         """Yields the entries of all pages of `list_webhooks`."""
         return entries_async(self.list_webhooks, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -4986,24 +7038,24 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Sends one event again, or all events since a time.'
 
     @overload
     async def resend_webhook_events(
         self,
         id: int,
-        body: WebhookResend,
+        body: models.WebhookResend,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> Done:
+    ) -> models.Done:
         'Sends one event again, or all events since a time.'
 
-    async def resend_webhook_events(self, *args: Any, **kwargs: Any) -> Done:
+    async def resend_webhook_events(self, *args: Any, **kwargs: Any) -> models.Done:
         'Sends one event again, or all events since a time.'
         return await self._threads.wrap(self._resource.resend_webhook_events)(*args, **kwargs)
 
@@ -5016,7 +7068,7 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Gives a webhook a new secret.'
         return await self._threads.wrap(self._resource.rotate_webhook_secret)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
@@ -5025,31 +7077,31 @@ class AsyncWebhooksResource:
         self,
         id: int,
         *,
-        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
+        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ReceiverAnswerResponse:
+    ) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
 
     @overload
     async def test_webhook(
         self,
         id: int,
-        body: WebhookTest,
+        body: models.WebhookTest,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> ReceiverAnswerResponse:
+    ) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
 
-    async def test_webhook(self, *args: Any, **kwargs: Any) -> ReceiverAnswerResponse:
+    async def test_webhook(self, *args: Any, **kwargs: Any) -> models.ReceiverAnswerResponse:
         'Sends an event with made-up data.'
         return await self._threads.wrap(self._resource.test_webhook)(*args, **kwargs)
 
@@ -5061,12 +7113,12 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
         skip_batch_statuses: Optional[bool] = ...,
-        statuses: Optional[Union[StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
         url: Optional[str] = ...,
         verify_token: Optional[str] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -5074,23 +7126,48 @@ class AsyncWebhooksResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
 
     @overload
     async def update_webhook(
         self,
         id: int,
-        body: WebhookChange,
+        *,
+        accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
+        enabled: Optional[bool] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events_per_post: Optional[int] = ...,
+        headers: Optional[Dict[str, str]] = ...,
+        numbers: Optional[List[str]] = ...,
+        skip_campaign_statuses: Optional[bool] = ...,
+        statuses: Optional[Union[models.StatusEvents, Literal['each', 'final', 'none']]] = ...,
+        url: Optional[str] = ...,
+        verify_token: Optional[str] = ...,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-    ) -> WebhookResponse:
+    ) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
 
-    async def update_webhook(self, *args: Any, **kwargs: Any) -> WebhookResponse:
+    @overload
+    async def update_webhook(
+        self,
+        id: int,
+        body: models.WebhookChange,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.WebhookResponse:
+        'Updates the given fields of a webhook.'
+
+    async def update_webhook(self, *args: Any, **kwargs: Any) -> models.WebhookResponse:
         'Updates the given fields of a webhook.'
         return await self._threads.wrap(self._resource.update_webhook)(*args, **kwargs)
 
+DICTIONARIES = ['AudienceDict', 'AutoPauseDict', 'BatchTemplateDict', 'BulkMessageDict', 'ButtonBodyDict', 'ContactBodyDict', 'EarlierRowsDict', 'ListRowDict', 'ListSectionDict', 'MediaChoiceDict', 'MessageKeyDict', 'NewBatchDict', 'RateDict', 'SendingHoursDict', 'SendingWindowDict', 'StopButtonChoiceDict']

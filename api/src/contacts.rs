@@ -13,6 +13,7 @@ use zajil_contract::validate::field;
 use zajil_model::column::Columns;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context, Reply};
@@ -187,12 +188,26 @@ async fn change(
     let columns = columns::check(call, body.columns.take()).await?;
     let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
+    if let Some(group) = change.group_id {
+        let before = call.directory().contact(call.account, id).await?;
+        call.warn(before.and_then(|before| warning_of_other_groups(&before, group)));
+    }
     let contact = call
         .directory()
         .update_contact(call.account, id, change)
         .await?;
 
     Ok(show_contact(contact))
+}
+
+/// The field `group_id` is from the time when a contact had only one group.
+fn warning_of_other_groups(before: &directory::Contact, group: Option<i64>) -> Option<Problem> {
+    let others = before.groups().filter(|id| Some(*id) != group);
+    let others = Vec::from_iter(others.map(|id| id.to_string()));
+    (others.len() > 1 && group != before.group_id).then(|| match group {
+        Some(_) => problem::groups_kept(others[1..].join(", ")),
+        None => problem::groups_left(others.join(", ")),
+    })
 }
 
 async fn delete_contact(call: &Call<DeleteContact>) -> Answer<Nothing> {

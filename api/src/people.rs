@@ -35,6 +35,7 @@ use crate::state::ApiState;
 mod by_sending;
 mod erase;
 mod export;
+mod shared_callbacks;
 mod unseen;
 
 pub(crate) use unseen::require_all_seen;

@@ -5,6 +5,9 @@
 //! business in the United States can mean a number on Long Island or one in the Philippines. Zajil
 //! does not guess, because it has to check the opt-outs of the person who gets the message.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use zajil_actors::engine::{ListFilter, ListRequest};
 use zajil_actors::inbound;
 use zajil_contract::graph::NewMessage;
@@ -19,9 +22,13 @@ use super::numbers::CLOUD;
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
+/// A new number usually learns its own phone number within a second. A request waits for two.
+const OWN_PHONE_CHECKS: u32 = 10;
+const OWN_PHONE_PAUSE: Duration = Duration::from_millis(200);
+
 pub(super) async fn read(
     api: &ApiState,
-    instance: &Instance,
+    instance: &Arc<Instance>,
     message: &NewMessage<'_>,
 ) -> Answer<Address> {
     let refuse = |rule| Err(ApiError::field(message.input_field, rule));
@@ -39,7 +46,20 @@ pub(super) async fn read(
     if is_chat && instance.transport == CLOUD {
         return refuse(problem::recipient_needs_linked_phone());
     }
-    let national = digits.and_then(|digits| digits.national_reading(instance.phone?));
+    let mut own = instance.phone;
+    if let Some(wa_id) = digits.map(Address::Phone)
+        && own.is_none()
+        && instance.transport == CLOUD
+        && !Box::pin(is_known(api, instance, &wa_id)).await?
+    {
+        own = Box::pin(reported_phone(api, instance)).await;
+        if own.is_none() {
+            return refuse(problem::not_valid(problem::own_country_unknown(
+                instance.id,
+            )));
+        }
+    }
+    let national = digits.and_then(|digits| digits.national_reading(own?));
     let rule = match (read, national) {
         (Ok(address), None) => return Ok(address),
         (Ok(address), Some(national)) => {
@@ -57,6 +77,17 @@ pub(super) async fn read(
         Some(wa_id) if Box::pin(is_known(api, instance, &wa_id)).await? => Ok(wa_id),
         _ => refuse(rule),
     }
+}
+
+/// Waits for the phone number that Meta reports for an instance.
+async fn reported_phone(api: &ApiState, instance: &Arc<Instance>) -> Option<Phone> {
+    for _ in 0..OWN_PHONE_CHECKS {
+        if let Some(phone) = api.instances().session_status(instance).await.phone {
+            return Some(phone);
+        }
+        tokio::time::sleep(OWN_PHONE_PAUSE).await;
+    }
+    None
 }
 
 /// Whether a program may have this `wa_id` from WhatsApp: the person has written to the account, or

@@ -78,6 +78,7 @@ pub(super) fn check_instance_change(
     report: &mut ValidationReport,
 ) -> (InstancePatch, Option<Secrets>) {
     let secrets = read_secrets(body.secrets, factory, report);
+    warn_of_omitted(&body.transport_settings, instance, factory, report);
     let patch = InstancePatch {
         name: body.instance_name.map(|name| name.0),
         settings: read_settings(body.transport_settings, factory, report),
@@ -154,6 +155,27 @@ fn read_settings(
         instance::TransportSettings::set,
         report,
     )
+}
+
+/// New settings replace all earlier ones. Only a `null` shows that the client means to remove one.
+fn warn_of_omitted(
+    settings: &Unread<'_>,
+    instance: &Instance,
+    factory: &dyn TransportFactory,
+    report: &mut ValidationReport,
+) {
+    let given = match &settings.0 {
+        None => return,
+        Some(JsonValue::Object(members)) => members.as_slice(),
+        Some(_) => &[],
+    };
+    let mut names = Vec::from_iter(factory.fields().iter().map(|field| field.name));
+    names.retain(|name| {
+        instance.settings.get(name).is_some() && given.iter().all(|(other, _)| other != name)
+    });
+    if !names.is_empty() {
+        report.add_warning(problem::options_removed(names.join(", ")));
+    }
 }
 
 fn read_secrets(

@@ -102,6 +102,10 @@ fn inline_texts(document: &mut Value) {
 }
 
 fn released(mut document: Value) -> Value {
+    document["info"]["description"] = json!(format!(
+        "Both APIs, with the names and types of version 0.1. Generate a new client from \
+         `{INTEGRATION}` or `{DASHBOARD}` instead."
+    ));
     document["servers"] = json!([{ "url": ORIGIN }]);
     for_each_object(&mut document, &mut |object| match text(object, "format") {
         Some(kind) if kind == INSTANCE => refer(object, INSTANCE),

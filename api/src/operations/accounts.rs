@@ -116,6 +116,7 @@ pub(super) async fn create_user(call: &OpsCall<CreateAccountUser>) -> Answer<Acc
     let name = given_name.unwrap_or(&body.email);
     let caller = call.acting_for(account.id).await?;
     call.warn(users::password_warnings(&body.password, &body.email));
+    call.warn(body.role.is_none().then_some(problem::role_assumed()));
     users::create(
         &caller,
         (&body.email, name),

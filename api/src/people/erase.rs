@@ -2,6 +2,7 @@
 
 use zajil_contract::people::{ErasePerson, Erasure};
 use zajil_contract::time::ApiTime;
+use zajil_model::problem;
 
 use super::named_person;
 use crate::call::Call;
@@ -21,6 +22,7 @@ pub(super) async fn erase_person(call: &Call<ErasePerson>) -> Answer<Erasure> {
     let mut detail = format!("{} outbound, {} inbound", erased.outbound, erased.inbound);
     if !erased.barrier.is_confirmed() {
         detail.push_str("; not finished everywhere");
+        call.warn([problem::erasure_needs_repeat()]);
     }
     call.changed(address.masked(), Some(detail));
     call.confirmed_by(&erased.barrier);

@@ -18,7 +18,7 @@ use zajil_model::id::{AccountId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::suppression::{OptOutRequest, Wish};
 
-use super::named_person;
+use super::{named_person, shared_callbacks};
 use crate::call::{Call, Reply};
 use crate::contacts::show_contact;
 use crate::error::{Answer, ApiError};
@@ -172,7 +172,8 @@ impl Export {
             let export = Arc::clone(&self);
             async move {
                 let change = changes::find(export.api.rows(), key).await;
-                Ok(change.map_err(stream_error)?.map(|change| change.body))
+                let exported = |change| shared_callbacks::exported(change, &export.addresses);
+                Ok(change.map_err(stream_error)?.map(exported))
             }
         });
         array_members(others.chain(statuses.try_flatten()))

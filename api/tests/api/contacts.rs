@@ -1,6 +1,7 @@
 //! Contacts in several groups, and their import.
 
 use serde_json::{Value, json};
+use zajil_model::problem;
 
 use crate::lists::send;
 use crate::support::{TestResponse, TestServer};
@@ -235,5 +236,26 @@ async fn export_and_erasure_cover_all_groups() {
     assert_eq!(export["contacts"][0]["group_ids"], json!([1, 2]));
     for group in [1, 2] {
         assert_eq!(names(&server, group).await, ["Bob", "Cem"]);
+    }
+}
+
+#[tokio::test]
+async fn change_of_group_id_names_the_other_groups() {
+    let server = server().await;
+    import(&server, "?group_id=2", EVERYBODY).await;
+    let path = format!("/contacts/{}", found(&server, "Ann").await["id"]);
+
+    for (group, warning) in [
+        (Some(1), None),
+        (Some(3), Some(problem::groups_kept("2"))),
+        (None, Some(problem::groups_left("3, 2"))),
+        (Some(1), None),
+        (None, None),
+    ] {
+        let changed = server
+            .call("PATCH", &path, json!({ "group_id": group }))
+            .await;
+        let expected = warning.map(|warning| [warning.to_string()]);
+        assert_eq!(changed.json()["warnings"], json!(expected));
     }
 }

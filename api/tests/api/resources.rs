@@ -397,3 +397,28 @@ async fn stored_changes_are_reported_although_the_owner_is_unreachable() {
         assert_eq!(changed.data()["missing"], json!(["second"]));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn omitted_option_is_removed_with_a_warning() {
+    let server = TestServer::new().await;
+    let change = |settings: Value| {
+        let body = json!({ "transport_settings": settings });
+        server.dashboard("PATCH", "/instances/my-instance", body)
+    };
+
+    for (settings, warns) in [
+        (json!({ "address": null }), true),
+        (json!({ "script": null }), false),
+    ] {
+        assert_eq!(change(json!({ "script": "{}" })).await.status, 200);
+        let changed = change(settings).await;
+
+        assert_eq!(changed.data()["transport_settings"]["script"], Value::Null);
+        assert_eq!(
+            changed.has_cause("options_removed"),
+            warns,
+            "{}",
+            changed.text
+        );
+    }
+}

@@ -485,3 +485,18 @@ async fn audit_log_has_what_auditors_ask_for_and_filters_it() {
     let all = BTreeSet::from_iter(server.audited("").await);
     assert!(all.contains("template.created") && all.contains("account.updated"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn operator_is_warned_of_an_admin_by_default() {
+    let server = TestServer::new().await;
+
+    for (email, role) in [("a@x", None), ("b@x", Some("admin"))] {
+        let body = json!({ "email": email, "password": PASSWORD, "role": role });
+        let post = request("POST", "/users").header("authorization", format!("Bearer {OPERATOR}"));
+        let created =
+            send_request(&server.operations, post.body(support::json(&body)).unwrap()).await;
+
+        assert_eq!(created.data()["role"], "admin");
+        assert_eq!(created.has_cause("role_assumed"), role.is_none());
+    }
+}

@@ -174,6 +174,13 @@ pub(super) fn time_left(visit: &Visit, until: &ApiTime) -> (&'static str, String
 }
 
 impl ListPage<'_> {
+    fn has_taps(&self) -> bool {
+        self.page
+            .data
+            .iter()
+            .any(|row| row.state == ReplyState::Tapped)
+    }
+
     /// The same list with the conversation of a person beside it, or with none.
     fn link_to(&self, address: &str) -> String {
         format!(

@@ -40,10 +40,20 @@ impl Bot {
     }
 
     /// Waits for at least so many posts, and returns all.
-    async fn posts(&self, count: usize) -> Vec<Value> {
+    pub(crate) async fn posts(&self, count: usize) -> Vec<Value> {
         until("the webhook has its posts", seconds(60), async || {
             let posts = self.receiver.requests().into_iter().map(|post| post.body);
             Some(Vec::from_iter(posts)).filter(|posts| posts.len() >= count)
+        })
+        .await
+    }
+
+    /// Waits until so many deliveries are listed, and returns them.
+    pub(crate) async fn deliveries(&self, customer: &Customer, count: usize) -> Value {
+        let path = format!("{}/deliveries", self.path);
+        until("the deliveries are listed", seconds(60), async || {
+            let listed = customer.must_get(&path).await["data"].take();
+            listed.get(count - 1).is_some().then_some(listed)
         })
         .await
     }
@@ -520,5 +530,41 @@ async fn erasure_deletes_one_person_from_a_shared_callback() -> Result<()> {
     );
     let again = json!(bot.posts(6).await[3..]).to_string();
     assert!(again.contains("Price?") && !again.contains(SARA), "{again}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_withholds_callbacks_that_name_other_people() -> Result<()> {
+    let scenario = start().await?;
+    let _bot = Bot::register(&scenario.customer, all_changes()).await?;
+    let sara = json!({ "wa_id": SARA, "user_id": "SA.1", "parent_user_id": "SA.ENT.1" });
+    let field = "group_participants_update";
+    let bodies = [
+        json!([sara]),
+        json!([sara, { "wa_id": OMAR, "username": "omar" }]),
+        json!([sara, { "user_id": "SA.2", "username": "omar" }]),
+        json!([sara, { "input": OMAR }]),
+    ]
+    .map(|people| {
+        callback(
+            field,
+            json!({ "groups": [{ "added_participants": people }] }),
+        )
+    });
+    for body in &bodies {
+        post_twice(&scenario, body).await;
+    }
+
+    let exported = stored_about(&scenario.customer, SARA).await;
+
+    assert_eq!(exported[0], bodies[0]);
+    for place in 1..bodies.len() {
+        let change = &exported[place]["entry"][0]["changes"][0];
+        assert_eq!(change["field"], field);
+        assert!(change["value"]["withheld"].is_string(), "{change}");
+    }
+    for of_omar in [OMAR, "SA.2", "omar"] {
+        assert!(!exported.to_string().contains(of_omar), "{exported}");
+    }
     Ok(())
 }

@@ -1,9 +1,11 @@
 //! Who gets a message in Meta's format. The number of the business is in the United States.
 
 use anyhow::Result;
+use http::Method;
 use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::phone_number_id;
 use zajil_model::problem::{self, Problem};
-use zajil_tests::cloud_api::CloudScenario;
+use zajil_tests::cloud_api::{CloudScenario, instance_request};
 use zajil_tests::eventually;
 use zajil_tests::http::Response;
 use zajil_tests::wait::seconds;
@@ -13,7 +15,6 @@ use crate::graph_relay::{PERSON, post, refusal, start, text_with};
 /// Starts a scenario, and waits until the node has stored the number of the business.
 async fn start_with_number() -> Result<CloudScenario> {
     let scenario = start().await?;
-    // Before that, these digits are refused for their length as a number of Morocco.
     eventually(seconds(30), true, async || {
         write_to(&scenario, "2125551234")
             .await
@@ -136,5 +137,27 @@ async fn meta_gets_only_the_recipient_that_was_checked() -> Result<()> {
         .cloud_api
         .assert_relayed(&[text_with(&Value::Null)])
         .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn digits_are_refused_while_the_own_country_is_unknown() -> Result<()> {
+    let scenario = start().await?;
+    let mut new = instance_request("new", &phone_number_id(1));
+    new["secrets"]["access_token"] = json!("expired");
+    let created = scenario.operator.create_instance(scenario.account.id, &new);
+    let id = created.await.expect_status(201).data()["id"].take();
+    let send = async |to: &str| {
+        let body = text_with(&json!({ "to": to }));
+        scenario
+            .customer
+            .call_graph(Method::POST, "new/messages", &body)
+            .await
+    };
+
+    assert_refused(&send("6315551234").await, &problem::own_country_unknown(id));
+    for to in ["+16315551234", "16315551234"] {
+        send(to).await.expect_status(200);
+    }
     Ok(())
 }

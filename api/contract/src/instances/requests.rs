@@ -46,7 +46,7 @@ request_body! {
         secrets: Unread<'a>,
         /// Name of the instance.
         instance_name: Option<Text<1, MAX_NAME>>,
-        /// Settings of the channel.
+        /// Replaces all settings of the channel, so include those that you want to keep.
         #[schema(like = FieldSchema::object::<TransportSettings>().optional())]
         transport_settings: Unread<'a>,
         /// How fast the instance may send.

@@ -171,7 +171,8 @@ pub struct PersonExport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
     pub outbound: Vec<MessageDetail>,
-    /// What Meta posted about the person, as far as it is stored for webhooks in Meta's format.
+    /// What Meta posted about the person, as far as it is stored for webhooks in Meta's format. If
+    /// a callback also names other people, its `value` has only `withheld` and `received_at`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Object>)]
     pub callbacks: Vec<serde_json::Value>,

@@ -78,7 +78,7 @@ pub enum PersonAction {
         file: Option<PathBuf>,
     },
     /// Erase a person's data and cancel their waiting messages. If the person has opted out, the
-    /// opt-out is kept.
+    /// opt-out is kept. No request returns erased data, but it stays on the disk for some months.
     #[command(after_help = examples(&["zajil person erase +966501234567"]))]
     Erase {
         /// The person.
@@ -126,6 +126,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
             let call = ErasePerson::call(person.address).country(person.country);
             let erasure = client.call(call).await?;
             output::print_record(&erasure, ERASED, json)?;
+            output::warnings(&erasure);
             if !erasure.data.opted_out && !json {
                 // The erasure is done, also if the key may not look people up.
                 let found = client.call(lookup).await.ok();

@@ -33,8 +33,9 @@ const LISTS: [&str; 6] = [
 const OUTER_LISTS: [&str; 2] = ["history", "threads"];
 
 /// Fields with the address of a person, besides those whose name ends with `user_id`.
-const ADDRESS_FIELDS: [&str; 7] = [
+const ADDRESS_FIELDS: [&str; 8] = [
     "wa_id",
+    "input",
     "from",
     "to",
     "recipient",

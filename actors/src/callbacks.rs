@@ -45,7 +45,7 @@ mod access;
 mod answered;
 mod attribution;
 pub(crate) mod confirmation;
-mod declarations;
+pub mod declarations;
 mod dispatch;
 mod doubtful;
 mod erased;
@@ -73,7 +73,8 @@ pub use declarations::AppliedDeclarations;
 pub use doubtful::{DoubtfulOptOut, DoubtfulPage};
 pub use report::STORE_TIMEOUT;
 
-/// Minimum time between two warnings about the secret of an app. Channels repeat refused posts.
+/// Minimum time between two warnings about the secret of an app, or about the store. Either fault
+/// affects every post, and channels repeat refused posts.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Number of instances for which a node remembers when it last stored the arrival of a callback,
@@ -83,12 +84,6 @@ const CACHED_ARRIVALS: usize = 100_000;
 /// Maximum number of events that wait to be stored after a transport has reported them outside of a
 /// callback: ten seconds of a number that sends 1,000 a second.
 pub(crate) const MAX_REPORTS: usize = 10_000;
-
-/// The channel has to send its post again, whatever has failed in the store.
-fn not_stored(error: impl std::fmt::Display) -> Problem {
-    tracing::warn!(%error, "cannot read the instances of a webhook");
-    problem::events_not_stored()
-}
 
 /// The body of a post, and the signature that came with it.
 pub trait SignedBody {
@@ -119,7 +114,8 @@ pub struct Callbacks {
     webhooks: Webhooks,
     access: Arc<access::AccessCache>,
     arrivals: Arc<Cache<InstanceId, Mono>>,
-    warned: Arc<Cache<AppKey, Mono>>,
+    /// The key `None` is for the store.
+    warned: Arc<Cache<Option<AppKey>, Mono>>,
     confirmed: Arc<Confirmed>,
     intakes: Arc<Intakes>,
     large_posts: Arc<LargePosts>,
@@ -192,7 +188,7 @@ impl Callbacks {
             .directory
             .app_instances(&app)
             .await
-            .map_err(not_stored)?
+            .map_err(|error| self.not_stored(&error))?
         {
             if let Ok(secrets) = self.directory.channels().secrets_of(instance)
                 && let Some(answer) = callback.answer_challenge(query, &secrets)
@@ -297,7 +293,7 @@ impl Callbacks {
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched))
                 .await
-                .map_err(not_stored)?;
+                .map_err(|error| self.not_stored(&error))?;
         }
         let has_old_secrets = dispatched.has_old_secrets;
         if has_old_secrets {
@@ -335,20 +331,29 @@ impl Callbacks {
         }
     }
 
+    /// The channel has to send its post again, whatever has failed in the store.
+    fn not_stored(&self, error: &dyn std::fmt::Display) -> Problem {
+        let now = self.node.clock.mono();
+        if self.warned.is_due(None, now, WARNING_INTERVAL) {
+            tracing::warn!(%error, "callbacks are refused, because the store cannot be read");
+        }
+        problem::events_not_stored()
+    }
+
     /// Counts a post that some or all of the addressed instances cannot verify, and warns about the
     /// app secret.
     fn on_refused(&self, app: &AppKey) {
         self.node.metrics.refused_callbacks.increment(1);
         if self
             .warned
-            .is_due(app.clone(), self.node.clock.mono(), WARNING_INTERVAL)
+            .is_due(Some(app.clone()), self.node.clock.mono(), WARNING_INTERVAL)
         {
             tracing::warn!(
                 channel = %app.kind,
                 app = &*app.id,
                 "events are refused, because their instance lacks the secret that signed them: \
                  unless they are forged, save \
-                 the app secret again with `zajil number secrets`"
+                 the app secret again with `zajil number update --secret`"
             );
         }
     }

@@ -67,6 +67,12 @@ impl CsvReader {
         self.recipient = Some((header.recipient, header.columns.len() == 1));
     }
 
+    /// Splits a refused row at every separator, because its quotes cannot be trusted.
+    pub(crate) fn split_plainly(&self, row: &str) -> Vec<String> {
+        let cells = row.split(char::from(self.delimiter));
+        cells.map(|cell| cell.replace('"', "")).collect()
+    }
+
     /// Reads the next row that is not empty. `last` means that no more text follows.
     pub(crate) fn next(&mut self, text: &mut Text, last: bool) -> Result<Next<CsvRow>, ListError> {
         loop {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::problem::{Problem, ProblemCode};
 
-use crate::row::RowError;
+use crate::row::{RowContent, RowError};
 
 /// Zajil 0.4 sends the two halves of the phrase apart, and joins them with this text.
 const BETWEEN_HALVES: &str = "; ";
@@ -17,10 +17,18 @@ pub(crate) struct SentRowError {
     /// `None` from the command line of 0.4.
     #[serde(default)]
     code: Option<ProblemCode>,
+    #[serde(default)]
+    readings: Vec<RowContent>,
 }
 
 impl From<RowError> for SentRowError {
-    fn from(RowError { problem, text }: RowError) -> Self {
+    fn from(
+        RowError {
+            problem,
+            text,
+            readings,
+        }: RowError,
+    ) -> Self {
         let phrase = problem.to_string();
         let (first, second) = phrase.rsplit_once(BETWEEN_HALVES).unwrap_or((&phrase, ""));
         Self {
@@ -29,6 +37,7 @@ impl From<RowError> for SentRowError {
             remedy: second.to_owned(),
             text,
             code: Some(problem.to_code()),
+            readings,
         }
     }
 }
@@ -42,6 +51,7 @@ impl From<SentRowError> for RowError {
         Self {
             problem: Problem::received(phrase, sent.code).at(sent.field),
             text: sent.text,
+            readings: sent.readings,
         }
     }
 }

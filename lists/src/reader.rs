@@ -139,7 +139,11 @@ impl ListReader {
                 match reader.next(&mut self.text, is_complete)? {
                     Next::Row(row) if row.cells.as_deref().is_ok_and(|it| table.is_blank(it)) => {}
                     Next::Row(row) => {
-                        break (row.line, row.cells.and_then(|cells| table.row(cells)));
+                        let cells = row.cells.map_err(|error| {
+                            let cells = reader.split_plainly(&error.text);
+                            table.with_readings(error, cells)
+                        });
+                        break (row.line, cells.and_then(|cells| table.row(cells)));
                     }
                     Next::Unfinished => return self.end_or_error(),
                 }

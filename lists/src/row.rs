@@ -22,7 +22,7 @@ pub struct Row {
 
 /// Texts of a row as they are in the list. The caller has to check whether the recipient is a phone
 /// number.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowContent {
     /// Text of the column with the phone number. Empty if the row has none.
     pub recipient: String,
@@ -38,6 +38,20 @@ pub struct RowContent {
     pub send_at: Option<String>,
     /// Cells for which the caller may have to refuse the row.
     pub flagged: FlaggedCells,
+}
+
+impl RowContent {
+    fn size_bytes(&self) -> usize {
+        let fields = [&self.content, &self.client_ref, &self.send_at];
+        let fields = fields
+            .into_iter()
+            .flatten()
+            .chain(&self.flagged.instructions)
+            .map(String::len);
+        let variables = self.variables.iter().chain(&self.flagged.faulty);
+        let variables = variables.map(|(name, text)| name.len() + text.len());
+        self.recipient.len() + fields.chain(variables).sum::<usize>()
+    }
 }
 
 /// Cells of a table that are wrong or not, depending on the placeholders of the message.
@@ -68,6 +82,8 @@ pub struct RowError {
     pub problem: Problem,
     /// Text of the row in the file, to be shown with the error.
     pub text: String,
+    /// What the row may mean. Nothing may be sent for these guesses, but a no in them still counts.
+    pub readings: Vec<RowContent>,
 }
 
 impl RowError {
@@ -75,6 +91,7 @@ impl RowError {
         Self {
             problem: problem.at(field),
             text: String::new(),
+            readings: Vec::new(),
         }
     }
 
@@ -104,20 +121,11 @@ impl Row {
     #[must_use]
     pub fn size_bytes(&self) -> usize {
         match &self.content {
-            Ok(row) => {
-                let fields = [&row.content, &row.client_ref, &row.send_at];
-                let fields = fields
-                    .into_iter()
-                    .flatten()
-                    .chain(&row.flagged.instructions)
-                    .map(String::len);
-                let variables = row.variables.iter().chain(&row.flagged.faulty);
-                let variables = variables.map(|(name, text)| name.len() + text.len());
-                row.recipient.len() + fields.chain(variables).sum::<usize>()
-            }
+            Ok(row) => row.size_bytes(),
             Err(error) => {
                 let field = error.problem.field().unwrap_or_default();
-                field.len() + error.problem.to_string().len() + error.text.len()
+                let readings: usize = error.readings.iter().map(RowContent::size_bytes).sum();
+                readings + field.len() + error.problem.to_string().len() + error.text.len()
             }
         }
     }

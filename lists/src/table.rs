@@ -10,6 +10,9 @@ use crate::limits::MAX_CELL_BYTES;
 use crate::names::{is_consent, is_instruction};
 use crate::row::{RowContent, RowError};
 
+/// Number of readings of a row with too many cells: enough for an address with three commas.
+const MAX_READINGS: usize = 4;
+
 /// The columns of a list.
 #[derive(Debug)]
 pub(crate) struct Table {
@@ -58,19 +61,46 @@ impl Table {
 
     /// Converts the cells of a row to its content. Empty cells after the last column are ignored.
     pub(crate) fn row(&self, cells: Vec<String>) -> Result<RowContent, RowError> {
+        match self.check(&cells) {
+            Ok(()) => Ok(self.content(cells)),
+            Err(error) => Err(self.with_readings(error, cells)),
+        }
+    }
+
+    /// Adds what a refused row may mean. Each stray separator has moved the cells after it to the
+    /// right. The first reading takes the cells as they stand.
+    pub(crate) fn with_readings(&self, error: RowError, mut cells: Vec<String>) -> RowError {
+        cells.resize(cells.len().max(self.width()), String::new());
+        for long in cells.iter_mut().filter(|cell| cell.len() > MAX_CELL_BYTES) {
+            long.clear();
+        }
+        let shifts = (1..=cells.len() - self.width()).rev();
+        let readings = std::iter::once(0).chain(shifts).take(MAX_READINGS);
+        let readings = readings.map(|shift| self.content(cells[shift..][..self.width()].to_vec()));
+        RowError {
+            readings: readings.collect(),
+            ..error
+        }
+    }
+
+    fn check(&self, cells: &[String]) -> Result<(), RowError> {
         let named = self.width();
         if cells.iter().skip(named).any(|cell| !cell.trim().is_empty()) {
             return Err(
                 RowError::new("row", problem::row_too_wide(named)).with_text(&cells.join(" | "))
             );
         }
-        let mut row = RowContent::default();
+        let mut named_cells = self.columns.iter().zip(cells);
+        named_cells.try_for_each(|(name, cell)| check_length(name, cell))
+    }
+
+    fn content(&self, cells: Vec<String>) -> RowContent {
+        let (named, mut row) = (self.width(), RowContent::default());
         let present = cells.len();
         let missing = self.consent.iter().filter(|column| **column >= present);
         let missing = missing.map(|column| (*column, String::new()));
         for (column, cell) in cells.into_iter().enumerate().take(named).chain(missing) {
             let name = &self.columns[column];
-            check_length(name, &cell)?;
             if column == self.recipient {
                 row.recipient = cell;
             } else if column < self.own {
@@ -79,7 +109,7 @@ impl Table {
                 self.add_variable(&mut row, column, cell);
             }
         }
-        Ok(row)
+        row
     }
 
     fn add_variable(&self, row: &mut RowContent, column: usize, cell: String) {

@@ -13,6 +13,7 @@ mod date;
 mod filter;
 mod language;
 mod names;
+mod nested;
 mod values;
 
 pub use answers::is_question;
@@ -28,6 +29,7 @@ pub use filter::{
 };
 pub use language::choose_language;
 pub use names::{Admission, ColumnNames};
+pub use nested::nested_answers;
 pub use values::{ColumnValues, CountedColumn, ValueCounts};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or

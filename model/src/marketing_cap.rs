@@ -28,6 +28,10 @@ pub const MAX_DAYS: u8 = 92;
 /// Time in which a message may be submitted after it has asked for a place. Later it asks again.
 pub const USE_WITHIN: Duration = Duration::from_secs(60);
 
+/// A message stops counting this long before its days are over. A daily campaign reaches a person a
+/// little earlier on some days, and a cap of one a day must not skip them for that.
+const TOLERANCE: Duration = Duration::from_secs(3_600);
+
 /// Maximum number of messages of a queue that ask together. They need about 80 database requests.
 pub const MAX_GROUP: usize = 640;
 
@@ -127,7 +131,7 @@ pub fn decide(
 impl MarketingCap {
     /// Returns the time behind which a place counts.
     pub fn counts_since(self, now: Timestamp) -> Timestamp {
-        now - Duration::from_secs(u64::from(self.days) * 86_400)
+        now - Duration::from_secs(u64::from(self.days) * 86_400) + TOLERANCE
     }
 
     pub fn counts(self, place: &Place, now: Timestamp) -> bool {

@@ -14,9 +14,9 @@
 //! ```
 //!
 //! A sentence that mentions offers or advertising stops only marketing. The new text of an edited
-//! message counts as a new reply. A tap on a button or a row of a list can opt out only if it was
-//! part of a template. There, the label "Sair", "Baja" or "Basta" stops marketing, and "Cancel" or
-//! "End" has no effect. A place, a contact card and the data of a Flow are not read.
+//! message counts as a new reply. On the button of a template, the label "Sair", "Baja" or "Basta"
+//! stops marketing, and "Cancel" or "End" has no effect. Any other button, a row of a list and the
+//! answers to a Flow are at most a possible opt-out. A place and a contact card are not read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
@@ -31,6 +31,7 @@ use crate::suppression::{OptOutScope, Wish};
 use sentence::Verdict;
 
 pub mod button;
+mod choice;
 pub mod confirmation;
 mod demands;
 mod hidden;
@@ -97,6 +98,11 @@ impl StopWords {
         }
         if *message.kind == *InboundMessage::UNDECRYPTABLE {
             return self.read_doubtful();
+        }
+        if *message.kind == *"interactive" {
+            return self
+                .read_doubtful()
+                .filter(|_| self.has_chosen_stop(message));
         }
         let Some(label) = message.template_button() else {
             let is_keyword = self.keyword_replies.contains(&message.channel_id);

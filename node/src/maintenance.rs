@@ -17,7 +17,7 @@ use crate::telemetry;
 mod retention_clock;
 
 use retention_clock::RetentionClock;
-pub(crate) use retention_clock::last_record;
+pub(crate) use retention_clock::{inherit_record, last_record};
 
 /// Interval between updates of the metrics of the process. Shorter than usual scrape intervals.
 const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
@@ -36,12 +36,19 @@ const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
 const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Interval at which interrupted searches of earlier replies are repeated. Finding them is one read.
+const SEARCHES_INTERVAL: Duration = Duration::from_secs(60);
+
 /// Interval between searches for interrupted erasures. Each reads a partition per account.
 const ERASURES_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Interval between reads of the damaged rows. The node that finds one reports it at once, and the
 /// other nodes after this time.
 const DAMAGED_ROWS_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// Interval between checks of idle numbers. Two intervals are longer than the day after which Meta
+/// is asked again, and shorter than the 25 hours after which the alert about a token ends.
+const IDLE_NUMBERS_INTERVAL: Duration = Duration::from_secs(12 * 3_600 + 900);
 
 #[derive(Clone)]
 struct Maintenance {
@@ -93,7 +100,9 @@ pub fn start(
         engine,
         index_contact_groups,
     );
+    duties.every("reply_search", SEARCHES_INTERVAL, engine, resume_searches);
     duties.every("erasure_search", ERASURES_INTERVAL, engine, resume_erasures);
+    duties.every("idle_numbers", IDLE_NUMBERS_INTERVAL, engine, check_idle);
     duties.every("clock_check", CHECK_CLOCK_INTERVAL, &node, check_clock);
     duties.every(
         "message_retention",
@@ -132,10 +141,22 @@ const fn until_complete(is_complete: bool) -> Round {
     }
 }
 
+async fn resume_searches(engine: Engine) -> Result<Round, DutyError> {
+    engine
+        .callbacks()
+        .resume_searches(engine.audit_log())
+        .await?;
+    Ok(Round::Done)
+}
+
 /// Erasures need no steady clock, so they also continue while retention pauses.
 async fn resume_erasures(engine: Engine) -> Result<Round, DutyError> {
     engine.people().resume_erasures().await?;
     Ok(Round::Done)
+}
+
+async fn check_idle(engine: Engine) -> Result<Round, DutyError> {
+    engine.instances().check_idle().await
 }
 
 async fn check_clock(node: Maintenance) -> Result<Round, DutyError> {
@@ -144,6 +165,9 @@ async fn check_clock(node: Maintenance) -> Result<Round, DutyError> {
 }
 
 async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
+    if !node.engine.ownership().is_alone() {
+        node.clock.share(&*node.store).await;
+    }
     let Some(now) = node.retention_time("messages") else {
         return Ok(Round::Skipped);
     };

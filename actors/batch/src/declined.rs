@@ -16,7 +16,7 @@ use zajil_tasks::boxed;
 
 use super::people::Person;
 use super::receipts::{RECEIPTS, pages};
-use super::{BatchRecord, Batches, Progress, UploadRow, store};
+use super::{BatchRecord, Batches, LeftOutRow, Progress, UploadRow, store};
 
 /// A row that says no.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -41,6 +41,8 @@ pub struct DeclinedRows {
     /// Each draft with its number of rows and its unread pages. The last one is read first.
     unread: Vec<(BatchId, u64, Range<u64>)>,
 }
+
+type Page = (Vec<DeclinedRow>, Vec<LeftOutRow>);
 
 /// The row of each person's first no, by [`Person::consent_keys`]. A million take about 36 MB, as
 /// they would if they were recipients.
@@ -69,6 +71,12 @@ impl DeclinedRows {
     /// Returns `None` at the end. A page may be empty.
     #[boxed]
     pub async fn next_page(&mut self) -> Result<Option<Vec<DeclinedRow>>, StoreError> {
+        Ok(self.next_with_left_out().await?.map(|page| page.0))
+    }
+
+    /// Also returns the rows of the page that were left out for other reasons.
+    #[boxed]
+    pub async fn next_with_left_out(&mut self) -> Result<Option<Page>, StoreError> {
         while let Some((batch, rows_received, pages)) = self.unread.last_mut() {
             let Some(page) = pages.next() else {
                 self.unread.pop();
@@ -80,15 +88,28 @@ impl DeclinedRows {
             let received = receipts
                 .into_iter()
                 .filter(|(first, _)| *first < *rows_received);
-            let mut rows = Vec::from_iter(received.flat_map(|(_, receipt)| receipt.declined));
-            rows.retain(|row| {
-                let at = row.origin_at.unwrap_or(self.created_at);
-                !opt_outs.is_erased(&row.recipient, at.min(self.created_at))
-            });
-            for row in rows.iter_mut().filter(|_| *batch != self.batch) {
-                (row.row, row.has_message) = (None, false);
+            let (mut rows, mut left_out) = Page::default();
+            for (_, receipt) in received {
+                rows.extend(receipt.declined);
+                left_out.extend(receipt.left_out);
             }
-            return Ok(Some(rows));
+            let is_shown = |person: &Address, origin_at: Option<Timestamp>| {
+                let at = origin_at.unwrap_or(self.created_at);
+                !opt_outs.is_erased(person, at.min(self.created_at))
+            };
+            rows.retain(|row| is_shown(&row.recipient, row.origin_at));
+            left_out.retain(|row| is_shown(&row.recipient, row.origin_at));
+            if *batch != self.batch {
+                for row in &mut rows {
+                    (row.row, row.has_message) = (None, false);
+                }
+                // A later draft may have read the audience again, with another result.
+                left_out.retain(|row| row.is_from_list);
+                for row in &mut left_out {
+                    row.row = None;
+                }
+            }
+            return Ok(Some((rows, left_out)));
         }
         Ok(None)
     }
@@ -101,6 +122,10 @@ impl DeclinedPeople {
                 self.0.entry(key).or_insert(*row);
             }
         }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     pub(super) fn first_row(&self, person: &Person) -> Option<u64> {
@@ -149,6 +174,19 @@ impl Batches {
             }
         }
         Ok(found)
+    }
+
+    /// Returns everybody whose stored no covers the batch.
+    pub(super) async fn declined_people(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<DeclinedPeople, StoreError> {
+        let (mut pages, mut people) =
+            (self.declined_rows(record).await?, DeclinedPeople::default());
+        while let Some(rows) = pages.next_page().await? {
+            people.add(&self.declining(record, &rows).await?);
+        }
+        Ok(people)
     }
 
     /// Returns the people whose no covers the batch, each with the number of their row.

@@ -199,6 +199,7 @@ impl BatchPreview {
             channels: &self.channels,
             suppressed: &self.suppressed,
             excluded: &self.excluded,
+            watch: &self.watch,
         };
         if self.progress.accepted == 0 {
             converter.check_columns(&rows)?;

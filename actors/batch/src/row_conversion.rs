@@ -20,9 +20,11 @@ use zajil_storage::RowWrite;
 use zajil_transport::{TransportFactory, Unfit};
 
 use super::cells::CellWriter;
+use super::left_out::{LeftOut, LeftOutRow};
 use super::people::{Person, PersonSet, TakenRows};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
 use super::refused::names;
+use super::row_notes::RowWatch;
 use super::source::{RowSource, UploadRow};
 use super::types::BatchError;
 use super::wording::{self, Filler, LANGUAGE_FIELD, Wording};
@@ -56,6 +58,7 @@ pub(super) struct RowConverter<'a> {
     pub(super) channels: &'a FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     pub(super) suppressed: &'a SuppressionSet,
     pub(super) excluded: &'a PersonSet,
+    pub(super) watch: &'a RowWatch,
 }
 
 /// Result of a block of rows.
@@ -66,6 +69,7 @@ pub(super) struct ConvertedRows {
     /// Messages with their row numbers, by instance and in the order of the rows.
     pub(super) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
     pub(super) refused: Vec<RefusedRow>,
+    pub(super) left_out: Vec<LeftOutRow>,
     /// The messages that skipped duplicates would have been.
     pub(super) duplicates: Vec<Message>,
     pub(super) cohorts: RowCohorts,
@@ -148,9 +152,17 @@ impl RowConverter<'_> {
         let first_no = person
             .as_ref()
             .and_then(|person| taken.declined.first_row(person));
+        let left_out = |why| {
+            let recipient = &row.as_ref().ok()?.recipient;
+            let stored_at = source.origin_at.unwrap_or(self.record.life.created_at);
+            let is_erased = self.suppressed.is_erased(recipient, stored_at);
+            (!is_erased).then(|| LeftOutRow::new(recipient, why, number, &source))
+        };
         let message = match &row {
             Ok(_) if is_in(self.excluded) => {
                 converted.progress.excluded += 1;
+                converted.progress.has_excluded_list |= !source.is_from_audience();
+                converted.left_out.extend(left_out(LeftOut::Excluded));
                 return;
             }
             Ok(_) if first_no.is_some_and(|no| no <= number) => {
@@ -158,12 +170,14 @@ impl RowConverter<'_> {
             }
             Ok(row) if is_in(&taken.people) => {
                 converted.progress.duplicates += 1;
+                converted.left_out.extend(left_out(LeftOut::Duplicate));
                 let message = self.message(row, number, &source, filler);
                 converted.duplicates.extend(message);
                 return;
             }
             Ok(row) if self.is_suppressed(&row.recipient, &source) => {
                 converted.progress.suppressed += 1;
+                converted.left_out.extend(left_out(LeftOut::OptedOut));
                 return;
             }
             Ok(row) => self.message(row, number, &source, filler),
@@ -198,6 +212,7 @@ impl RowConverter<'_> {
                 if self.record.text.skips_identical && !taken.add_message(&message) =>
             {
                 converted.progress.duplicates += 1;
+                converted.left_out.extend(left_out(LeftOut::Duplicate));
             }
             Ok((instance, message)) => {
                 if self.record.duplicates == Duplicates::Skip {
@@ -264,6 +279,9 @@ impl RowConverter<'_> {
         filler: &mut Filler<'_>,
     ) -> Result<Message, RowErrors> {
         let (text, mut errors) = (&self.record.text, RowErrors::new());
+        if self.watch.has_moved_since(&row.recipient, source.origin_at) {
+            errors.push(problem::recipient_moved().at("recipient"));
+        }
         errors.extend(
             row.client_ref
                 .as_deref()

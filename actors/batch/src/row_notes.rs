@@ -14,6 +14,7 @@ use zajil_model::channel_template::TemplateComponents;
 use zajil_model::id::AccountId;
 use zajil_model::message::{ListPosition, Message, Payload, link};
 use zajil_model::problem::{self, Problem};
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use super::row_conversion::ConvertedRows;
@@ -61,8 +62,8 @@ pub(super) struct RowWatch {
     messages: FxHashMap<u64, u64>,
     /// Read with the first block.
     left_numbers: Option<LeftNumbers>,
-    /// The new addresses of those in the present block who have moved.
-    moves: FxHashMap<Address, Address>,
+    /// The new addresses of those in the present block who have moved, and since when.
+    moves: FxHashMap<Address, (Address, Timestamp)>,
 }
 
 impl RowNotes {
@@ -148,9 +149,20 @@ impl RowWatch {
         self.moves.clear();
         for (old, moved) in candidates.into_iter().zip(moves) {
             let moved = moved.filter(|(new, at)| !opt_outs.is_erased(new, *at));
-            self.moves.extend(moved.map(|(new, _)| (old, new)));
+            self.moves.extend(moved.map(|moved| (old, moved)));
         }
         Ok(())
+    }
+
+    /// Whether a row is older than the move of its person. A newer row only gets a warning, because
+    /// it may mean the next owner of the phone number.
+    pub(super) fn has_moved_since(
+        &self,
+        recipient: &Address,
+        origin_at: Option<Timestamp>,
+    ) -> bool {
+        let moved = origin_at.zip(self.moves.get(recipient));
+        moved.is_some_and(|(origin_at, (_, moved_at))| origin_at < *moved_at)
     }
 
     /// Finding the links of a message takes about as long as creating it, so it is optional.
@@ -161,7 +173,7 @@ impl RowWatch {
                 let (person, content) = hashes(message);
                 self.messages.entry(person).or_insert(content);
             }
-            if let Some((old, new)) = self.moves.get_key_value(&message.recipient) {
+            if let Some((old, (new, _))) = self.moves.get_key_value(&message.recipient) {
                 self.notes.moved_people.add(format!("{old} → {new}"));
             }
             if let Some(link) = checks_links.then(|| doubted_link(message)).flatten() {

@@ -207,11 +207,13 @@ impl LocalUpload {
         let mut declined = DeclinedRow::among(first, new);
         let people = Box::pin(self.batches.declining(&self.record, &declined)).await?;
         let withdrawn = Box::pin(self.withdraw(&people, &mut declined, first)).await?;
-        let receipt = Receipt::new(new, declined).to_write(id, first);
+        let mut receipt = Receipt::new(new, declined);
         let (block, _) = self.begin_block().await?;
         let mut converted = self.convert(before, from, rows, &people).await?;
         converted.progress.withdrawn += withdrawn;
-        converted.receipt = Some(receipt);
+        self.check_limit(before, converted.progress)?;
+        receipt.left_out = std::mem::take(&mut converted.left_out);
+        converted.receipt = Some(receipt.to_write(id, first));
         self.end_block(converted, &block).await?;
         self.next = from + count;
         Ok(self.progress())
@@ -230,6 +232,21 @@ impl LocalUpload {
         let converted = copy::convert(&self.record, before, rows, &*suppressed.await?);
         self.next = before.rows_received;
         self.end_block(converted, &block).await
+    }
+
+    /// Refuses a block that would take a started batch above its `max_people`.
+    fn check_limit(&mut self, before: Progress, after: Progress) -> Result<(), BatchError> {
+        if matches!(self.uploader, Uploader::Client(_))
+            && after.accepted > before.accepted
+            && let Some(max) = self.shared.record().upload_limit()
+            && after.without_withdrawn().accepted > max
+        {
+            // The cache has the people of this block, who would be duplicates when it is repeated.
+            self.cache.forget();
+            let problem = problem::rows_above_max_people(max, before.rows_received);
+            return Err(problem.at("max_people").into());
+        }
+        Ok(())
     }
 
     /// Returns the lock for the next block, and the progress before it.
@@ -297,6 +314,7 @@ impl LocalUpload {
             channels: &self.channels,
             suppressed: &suppressed,
             excluded: &cache.excluded.people,
+            watch: &cache.watch,
         };
         if before.accepted == 0 {
             converter.check_columns(&rows)?;

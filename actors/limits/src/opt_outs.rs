@@ -30,6 +30,7 @@ pub mod earlier;
 mod early;
 mod follow;
 mod imported;
+mod lifts;
 mod list;
 mod load;
 mod missing_texts;
@@ -218,11 +219,18 @@ impl OptOuts {
         let enter = async move {
             let (mut all, mut missing) = (Vec::new(), BTreeSet::new());
             while !new.is_empty() {
-                match opt_outs.list.store_requests(account, &new).await {
+                let store = async {
+                    let events = opt_outs.lift_events(account, &new).await?;
+                    let rows = requests::rows_of(account, &new);
+                    opt_outs.feed.stage(account, &events, rows).await
+                };
+                let events = match store.await {
                     Err(error) if all.is_empty() => return Err(error.into()),
                     stored => stored.map_err(EngineError::midway)?,
-                }
+                };
+                opt_outs.list.add(account, &new);
                 let barrier = opt_outs.confirm_everywhere(account, &new).await;
+                opt_outs.feed.release(account, events).await;
                 if !barrier.as_ref().is_ok_and(Barrier::is_confirmed) {
                     opt_outs.announce(Announcement::new(account, new.clone()));
                 }

@@ -9,6 +9,7 @@ use zajil_actors_runtime::ids::IdGenerator;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::rows::{TypedRow, UpdateError};
 use zajil_model::id::{AccountId, InstanceId, Shard, TemplateId};
+use zajil_model::opt_out::button::DeclaredButton;
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
@@ -135,6 +136,7 @@ struct DirectoryInner {
     defaults: ReadCache<AccountId, AccountDefaults>,
     opt_out_rules: ReadCache<AccountId, accounts::OptOutRules>,
     keywords: ReadCache<InstanceId, Arc<OfferedKeywords>>,
+    probable_buttons: ReadCache<InstanceId, Arc<[DeclaredButton]>>,
     template_facts: ReadCache<channel_templates::FactsKey, Option<TemplateFacts>>,
 }
 
@@ -166,6 +168,12 @@ impl Directory {
             opt_out_rules: ReadCache::new(
                 accounts::DEFAULTS_CACHE_CAPACITY,
                 Lifetime::of(accounts::RULES_TTL),
+                &clock,
+                &tracker,
+            ),
+            probable_buttons: ReadCache::new(
+                channel_templates::KEYWORD_CACHE_CAPACITY,
+                channel_templates::KEYWORD_LIFETIME,
                 &clock,
                 &tracker,
             ),

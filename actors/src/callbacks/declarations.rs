@@ -1,10 +1,10 @@
 //! Applies the stop words and stop buttons of an account to the replies from before their
 //! declaration. Senders usually declare a button because they have seen people tap it.
 //!
-//! A search applies all declarations and stores only what is new. So repeating any declaration
-//! completes a search that was interrupted. Nobody gets a confirmation.
+//! A search applies all declarations and stores only what is new, so it can be repeated. It has a
+//! row until it is complete. Nobody gets a confirmation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,12 +14,24 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, REPLY, Wish};
 use zajil_model::time::Timestamp;
+use zajil_storage::Table;
 use zajil_tasks::boxed;
 
 use super::Callbacks;
 use crate::audit::{AuditLine, AuditLog};
 use crate::inbound::{self, InboundRecord};
+use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::EngineError;
+
+/// By the account, and the time at which the search was requested. They are rare, so all accounts
+/// share one partition, which a node checks with one read.
+pub const SEARCHES: TypedTable<(), (AccountId, Timestamp), ()> = TypedTable::plain(
+    Table::People,
+    "search of earlier replies",
+    Kept::Until("the search is complete"),
+    Personal::No,
+)
+.prefixed("reply searches");
 
 /// Maximum number of searches on a node at a time: those of a form with many buttons.
 pub(super) const MAX_SEARCHES: usize = 20;
@@ -47,8 +59,12 @@ impl Callbacks {
         account: AccountId,
         audit_log: &AuditLog,
     ) -> AppliedDeclarations {
-        let Ok(permit) = Arc::clone(&self.searches).try_acquire_owned() else {
+        let row = SEARCHES.row((), (account, self.node.clock.now()));
+        if row.set(&*self.node.store, &()).await.is_err() {
             return AppliedDeclarations::Failed;
+        }
+        let Ok(permit) = Arc::clone(&self.searches).try_acquire_owned() else {
+            return AppliedDeclarations::Running(0);
         };
         let (callbacks, audit_log) = (self.clone(), audit_log.clone());
         let ((progress, people), (done, ended)) = (watch::channel(0), oneshot::channel());
@@ -56,7 +72,10 @@ impl Callbacks {
             let _running = permit;
             let searched = callbacks.search_replies(account, None, &progress).await;
             if let Err(error) = &searched {
-                tracing::warn!(%account, %error, "stop words and buttons are not applied to all earlier replies: declare one again");
+                tracing::warn!(%account, %error, "the search of earlier replies will be repeated");
+            } else {
+                // If the row stays, the search is only repeated.
+                callbacks.node.store.write(vec![row.delete()]).await.ok();
             }
             let (people, is_complete) = (*progress.borrow(), searched.is_ok());
             let is_reported = done.send(is_complete).is_ok();
@@ -72,6 +91,35 @@ impl Callbacks {
             Ok(_) => AppliedDeclarations::Failed,
             Err(_) => AppliedDeclarations::Running(people),
         }
+    }
+
+    /// Repeats the searches that a restart or an error has ended, for the accounts of this node.
+    #[boxed]
+    pub async fn resume_searches(&self, audit_log: &AuditLog) -> Result<(), EngineError> {
+        // The rows may be those of searches that are still running here.
+        if self.searches.available_permits() < MAX_SEARCHES {
+            return Ok(());
+        }
+        let (store, mut result) = (&*self.node.store, Ok(()));
+        let mut rows = BTreeMap::<AccountId, Vec<_>>::new();
+        for (key @ (account, _), ()) in SEARCHES.scan(()).entries(store).await? {
+            if self.node.ownership.owns(account.shard()) {
+                rows.entry(account)
+                    .or_default()
+                    .push(SEARCHES.row((), key).delete());
+            }
+        }
+        for (account, deletions) in rows {
+            let progress = watch::Sender::new(0);
+            if let Err(error) = self.search_replies(account, None, &progress).await {
+                result = Err(error);
+                continue;
+            }
+            let line = self.audit_line(account, *progress.borrow(), true);
+            audit_log.append_in_background(account, line);
+            store.write(deletions).await?;
+        }
+        result
     }
 
     /// Reads the replies since a restore again, now that a carry-over has brought later
@@ -126,7 +174,7 @@ impl Callbacks {
         let failure = if is_complete {
             ""
         } else {
-            ", interrupted: declare it again"
+            ", interrupted: it will be repeated"
         };
         AuditLine {
             at: self.node.clock.now(),
@@ -137,5 +185,17 @@ impl Callbacks {
             address: None,
             detail: Some(format!("people: {people}{failure}")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = SEARCHES.row((), (id(1), Timestamp::from_micros(2))).key;
+        assert_key(&key, Table::People, &[b"reply searches"], &[ONE, TWO]);
     }
 }

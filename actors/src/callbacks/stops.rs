@@ -6,7 +6,7 @@ use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::message::Payload;
 use zajil_model::opt_out::StopWords;
-use zajil_model::opt_out::button::{DeclaredButton, MAX_LABEL, read_untraced};
+use zajil_model::opt_out::button::{DeclaredButton, MAX_LABEL, is_same_label, read_untraced};
 use zajil_model::suppression::Wish;
 use zajil_storage::StoreError;
 
@@ -34,10 +34,14 @@ impl Callbacks {
         }
         for (label, taps) in taps {
             let declared = self.directory.stop_buttons_with(account, label).await?;
-            if declared.is_empty() {
+            let probable = self.probable_buttons(key, label).await;
+            if declared.is_empty() && probable.is_empty() {
                 continue;
             }
             let taps = read_all(taps.into_iter().map(|tap| self.trace(key, tap))).await?;
+            for (tap, _) in self.read_taps(instance, &probable, &taps).await? {
+                words.declared_taps.insert(tap, Wish::PossibleStop(None));
+            }
             words
                 .declared_taps
                 .extend(self.read_taps(instance, &declared, &taps).await?);
@@ -72,6 +76,26 @@ impl Callbacks {
         Ok(words)
     }
 
+    /// Finds none if the read fails, because a STOP in the same group must be stored in any case.
+    async fn probable_buttons(
+        &self,
+        (account, instance): InstanceKey,
+        label: &str,
+    ) -> Vec<DeclaredButton> {
+        let all = self
+            .directory
+            .probable_stop_buttons(account, instance)
+            .await;
+        let all = all.unwrap_or_else(|error| {
+            tracing::warn!(%instance, %error, "cannot compare a button with its translations");
+            Vec::new().into()
+        });
+        let same = all
+            .iter()
+            .filter(|button| is_same_label(&button.label, label));
+        same.cloned().collect()
+    }
+
     async fn trace<'a>(
         &self,
         instance: InstanceKey,
@@ -90,6 +114,9 @@ impl Callbacks {
         declared: &[DeclaredButton],
         taps: &[Tap<'_>],
     ) -> Result<Vec<(Box<str>, Wish)>, StoreError> {
+        if declared.is_empty() {
+            return Ok(Vec::new());
+        }
         let names = read_all(taps.iter().map(|tap| self.template_of(tap.tapped))).await?;
         let untraced = if names.contains(&None) {
             let templates = self.directory.channel_templates(instance, None).await?;

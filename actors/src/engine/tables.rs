@@ -16,9 +16,9 @@ pub use crate::rows::{
 use crate::rows::{TypedTable, carry};
 use crate::runtime::duties::Duty as _;
 use crate::{
-    audit, batch, channel, daily_limit, devices, directory, drafts, feed, holders, idempotency,
-    identity, inbound, instance, key_quota, marketing_cap, media, opt_outs, people, restore, rows,
-    runtime, webhooks,
+    audit, batch, callbacks, channel, daily_limit, devices, directory, drafts, feed, holders,
+    idempotency, identity, inbound, instance, key_quota, marketing_cap, media, opt_outs, people,
+    restore, rows, runtime, webhooks,
 };
 
 /// Returns the tables of all features, and those that the stores write for themselves.
@@ -102,6 +102,7 @@ const RECORDS: &[Declaration] = &[
     batch::store::PARTS.declaration,
     batch::store::REFUSED.declaration,
     batch::totals::TOTALS.declaration,
+    callbacks::declarations::SEARCHES.declaration,
     channel::earlier::CHANNEL_IDS.declaration,
     channel::earlier::MESSAGE_IDS.declaration,
     channel::errors::ERRORS.declaration,
@@ -220,6 +221,7 @@ const BOOKKEEPING: &[Declaration] = &[
     batch::refused::EXPIRED.declaration,
     batch::restore::MARKED.declaration,
     batch::totals::COPIED.declaration,
+    feed::forks::FORKS.declaration,
     feed::restore::KNOWN.declaration,
     feed::restore::NOTED_UNTIL.declaration,
     feed::shards::ADDED.declaration,
@@ -230,6 +232,7 @@ const BOOKKEEPING: &[Declaration] = &[
     key_quota::actor::RESERVATIONS.declaration,
     restore::rows::BASE.declaration,
     runtime::shard_router::ownership_store::AUTHORITY.declaration,
+    runtime::shard_router::ownership_store::CLOCK.declaration,
     runtime::shard_router::ownership_store::CLUSTER.declaration,
     runtime::shard_router::ownership_store::GROUP_OWNERS.declaration,
     runtime::shard_router::ownership_store::LEASES.declaration,

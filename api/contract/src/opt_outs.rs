@@ -39,11 +39,11 @@ routes! {
     /// Spreadsheets show the file correctly, and an import reads it back.
     ExportSuppressions {
         export_suppressions: GET "/suppressions/export",
-        access: User(Admin),
+        access: KeyOrUser(Grant::CONTACTS, Admin),
         audit: SuppressionExported,
         returns: File,
         reference: "Suppressions" [
-            200 as (Content::file("text/csv")) = "The widest opt-out of each recipient.",
+            200 as (Content::file("text/csv")) = "The opt-outs, and then the possible ones.",
         ],
     }
 

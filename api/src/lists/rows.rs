@@ -24,6 +24,8 @@ use super::consent::{ConsentCheck, Objection, Wanted};
 use super::recipient;
 use crate::error::ApiError;
 
+mod unreadable;
+
 /// Column for the text of a refused row that cannot be split into cells.
 const WHOLE_ROW: &str = "unreadable_row";
 
@@ -107,7 +109,8 @@ impl RowReader {
                 }
             },
             Err(error) => {
-                let errors = vec![error.problem.into_sentence()];
+                let mut errors = vec![error.problem.into_sentence()];
+                errors.extend(self.obey_unreadable(&error.readings, &mut source));
                 source.cells = vec![(WHOLE_ROW.to_owned(), error.text)];
                 Err(errors)
             }

@@ -3,17 +3,17 @@
 use futures_util::stream;
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::PageRequest;
-use zajil_actors::opt_outs::{CONTACT_IMPORT, Suppression, SuppressionSet};
+use zajil_actors::opt_outs::{CONTACT_IMPORT, Suppression};
 use zajil_contract::batches::ForExcel;
 use zajil_contract::opt_outs::{ExportSuppressions, MAX_REASON};
 use zajil_contract::route::File;
-use zajil_contract::time::ApiTime;
+use zajil_contract::time::{self, ApiTime};
 use zajil_model::address::Address;
 use zajil_model::column::are_same;
 use zajil_model::id::AccountId;
-use zajil_model::message::Purpose;
 use zajil_model::problem;
-use zajil_model::suppression::{CHANNEL, OptOutScope, REPLY};
+use zajil_model::suppression::{CHANNEL, OptOutRequest, OptOutScope, REPLY, Wish};
+use zajil_model::time::Timestamp;
 
 use crate::call::{Call, Reply};
 use crate::error::Answer;
@@ -24,8 +24,9 @@ use crate::state::ApiState;
 
 const REASON: &str = "reason";
 const SOURCE: &str = "source";
+const CREATED_AT: &str = "created_at";
 
-pub(super) const COLUMNS: [&str; 5] = ["recipient", SCOPE, REASON, SOURCE, "created_at"];
+pub(super) const COLUMNS: [&str; 5] = ["recipient", SCOPE, REASON, SOURCE, CREATED_AT];
 
 /// The source of a possible opt-out that stops marketing while it waits for a decision.
 const POSSIBLE: &str = "possible";
@@ -38,6 +39,7 @@ pub(super) struct ExportedRow {
     pub(super) scope: OptOutScope,
     pub(super) reason: Option<String>,
     source: String,
+    created_at: Option<Timestamp>,
 }
 
 struct Export {
@@ -54,7 +56,7 @@ pub(super) async fn export_suppressions(call: &Call<ExportSuppressions>) -> Answ
     let export = Export {
         api: call.api.clone(),
         account: call.account,
-        csv: CsvText::new(Some(ForExcel)),
+        csv: CsvText::new(Some(ForExcel::Commas), None),
         is_at_possible: false,
         below: None,
     };
@@ -81,9 +83,11 @@ impl Export {
             if below.is_none() {
                 self.csv.write(COLUMNS)?;
             }
-            let page = opt_outs.list().page(self.account, below.as_ref(), request);
+            let page = opt_outs
+                .list()
+                .page_by_address(self.account, below.as_ref(), request);
             let page = page.await.map_err(broken)?;
-            for entry in page.entries {
+            for entry in page.entries.into_iter().flatten() {
                 self.csv.write(cells(entry))?;
             }
             (self.is_at_possible, self.below) = (page.next.is_none(), page.next);
@@ -128,20 +132,27 @@ impl ExportedRow {
             scope: scope.ok_or_else(unknown)?,
             reason: cell(REASON).map(|text| text.chars().take(MAX_REASON).collect()),
             source: cell(SOURCE).unwrap_or_default().to_lowercase(),
+            created_at: cell(CREATED_AT)
+                .and_then(|text| time::parse(text.trim_start_matches('\''))),
         }))
     }
 
-    /// Whether this is an opt-out of the person themselves that is in force already.
-    pub(super) fn is_own_and_in(&self, opt_outs: &SuppressionSet, recipient: &Address) -> bool {
-        let purpose = match self.scope {
-            OptOutScope::All => Purpose::Service,
-            OptOutScope::Marketing => Purpose::Marketing,
+    /// Returns the request of the person themselves, unless the row is an entry of the account. It
+    /// keeps its time, so that any START since then lifts it.
+    pub(super) fn own_request(&self, recipient: &Address, now: Timestamp) -> Option<OptOutRequest> {
+        let (wish, source) = match self.source.as_str() {
+            source @ (REPLY | CHANNEL) => (Wish::Stop(self.scope), source),
+            POSSIBLE => (Wish::PossibleStop(None), REPLY),
+            _ => return None,
         };
-        match self.source.as_str() {
-            REPLY | CHANNEL => opt_outs.has_opted_out(recipient, purpose),
-            POSSIBLE => opt_outs.consent(recipient).undecided_since().is_some(),
-            _ => false,
-        }
+        Some(OptOutRequest {
+            recipient: recipient.clone(),
+            wish,
+            at: self.created_at.map_or(now, |at| at.min(now)),
+            source: source.to_owned(),
+            reason: self.reason.clone(),
+            is_copy: false,
+        })
     }
 
     /// The no of an import of contacts stays one that a later yes lifts.

@@ -11,7 +11,7 @@ use zajil_lists::ListOptions;
 use zajil_model::column::Filter;
 use zajil_model::column::are_same;
 use zajil_model::phone::Country;
-use zajil_model::suppression::OptOutScope;
+use zajil_model::suppression::{Consent, OptOutRequest, OptOutScope};
 
 use super::export::{self, ExportedRow};
 use super::storable;
@@ -25,6 +25,13 @@ use crate::lists::{filter, list_options};
 
 /// Number of opt-outs that are stored together, and share a barrier: about 500 kB for each node.
 const GROUP: usize = 5_000;
+
+#[derive(Default)]
+struct Group {
+    entries: Vec<Suppression>,
+    /// The rows of an export that people have asked for themselves.
+    own: Vec<OptOutRequest>,
+}
 
 pub(super) async fn import_suppressions(call: &Call<ImportSuppressions>) -> Answer<Imported> {
     let query = &call.query;
@@ -84,8 +91,7 @@ async fn run(
     let scope = scope.unwrap_or_default();
     let mut list = ListSource::open(call, call.upload(), options).await?;
     let mut import = Import::new(Subject::OptOuts(scope), country, only, |_| false);
-    let (mut group, mut seen) = (Vec::new(), HashSet::new());
-    let in_force = call.opt_outs().list().suppressions(call.account).await?;
+    let (mut group, mut seen) = (Group::default(), HashSet::new());
     let mut is_export = false;
     while let Some(block) = list.next_block().await? {
         for row in block {
@@ -99,17 +105,15 @@ async fn run(
                 continue;
             };
             is_export |= exported.is_some();
-            // An entry of the account beside the person's own would outlive their START.
-            if exported
-                .as_ref()
-                .is_some_and(|row| row.is_own_and_in(&in_force, &recipient))
+            if let Some(row) = &exported
+                && let Some(own) = row.own_request(&recipient, call.now())
             {
-                import.result.existing += 1;
+                group.own.push(own);
                 continue;
             }
             let source = exported.as_ref().and_then(ExportedRow::kept_source);
             let (own_scope, own_reason) = exported.map(|row| (row.scope, row.reason)).unzip();
-            group.push(Suppression {
+            group.entries.push(Suppression {
                 recipient,
                 scope: own_scope.unwrap_or(scope),
                 reason: own_reason.flatten().or_else(|| reason.map(str::to_owned)),
@@ -118,16 +122,16 @@ async fn run(
             });
         }
         import.reader.check_only()?;
-        if group.len() >= GROUP {
-            take(call, &group, mode, &mut seen, &mut import.result).await?;
-            group.clear();
+        if group.entries.len() + group.own.len() >= GROUP {
+            let full = std::mem::take(&mut group);
+            take(call, full, mode, &mut seen, &mut import.result).await?;
         }
     }
     if is_export {
         import.reads = |name| export::COLUMNS.iter().any(|own| are_same(name, own));
     }
     let (mut imported, warnings) = import.finish(&list)?;
-    take(call, &group, mode, &mut seen, &mut imported).await?;
+    take(call, group, mode, &mut seen, &mut imported).await?;
     call.warn(warnings);
     Ok(imported)
 }
@@ -135,16 +139,24 @@ async fn run(
 /// `seen` has a hash of each recipient whom a preview would add: about the size of their row.
 async fn take(
     caller: &Caller,
-    group: &[Suppression],
+    Group { entries, mut own }: Group,
     mode: Mode,
     seen: &mut HashSet<u64>,
     imported: &mut Imported,
 ) -> Answer<()> {
     let opt_outs = caller.opt_outs();
+    let rows = entries.len() + own.len();
+    let in_force = opt_outs.list().suppressions(caller.account).await?;
+    own.retain(|request| adds_stop(in_force.consent(&request.recipient), request));
+    imported.added += own.len() as u64;
+    imported.existing += (rows - own.len()) as u64;
     let added = match mode {
         Mode::Store => {
-            opt_outs.replace_imported(caller.account, group).await?;
-            let (added, barrier) = opt_outs.suppress_many(caller.account, group).await?;
+            imported
+                .missing
+                .extend(opt_outs.enter(caller.account, own).await?.missing);
+            opt_outs.replace_imported(caller.account, &entries).await?;
+            let (added, barrier) = opt_outs.suppress_many(caller.account, &entries).await?;
             imported.missing.extend(barrier.missing);
             imported.missing.sort_unstable();
             imported.missing.dedup();
@@ -153,13 +165,19 @@ async fn take(
             added
         }
         Mode::Preview => {
-            let new = opt_outs.not_entered(caller.account, group).await?;
+            let new = opt_outs.not_entered(caller.account, &entries).await?;
             new.iter()
                 .filter(|recipient| seen.insert(recipient.stable_hash()))
                 .count()
         }
     };
     imported.added += added as u64;
-    imported.existing += (group.len() - added) as u64;
+    imported.existing -= added as u64;
     Ok(())
+}
+
+/// False if the person has stopped as much already, or has written START since.
+fn adds_stop(known: Consent, request: &OptOutRequest) -> bool {
+    let stopped = |consent: Consent| (consent.person.scope(), consent.undecided_since().is_some());
+    stopped(known.merged(Consent::of(request))) > stopped(known)
 }

@@ -84,6 +84,8 @@ async fn decide(
     let barrier = decided.await?.ok_or(problem::decided_already())?;
     if let Decision::Confirm(scope) = decision {
         call.changed(address.masked(), Some(scope.label().into()));
+    } else {
+        call.warn([problem::suppressed_messages_stay()]);
     }
     call.confirmed_by(&barrier);
     Ok(OptOutDecision {

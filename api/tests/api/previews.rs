@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use zajil_transport::TransportEvent;
 
-use crate::audiences::batch;
+use crate::audiences::{batch, create, join_group, take};
 use crate::lists::{preview, send};
 use crate::support::{TestResponse, TestServer};
 
@@ -195,4 +195,21 @@ async fn person_who_has_moved_is_named_with_their_present_number() {
     assert_eq!(moved_to().await, "+966501110008");
     server.delete("/people/+966501110008").await;
     assert_ne!(moved_to().await, "+966501110008");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn contact_from_before_a_move_is_refused() {
+    let server = TestServer::new().await;
+    let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });
+    announce_move(&server, phone(2), phone(8), 50).await;
+    join_group(&server, "+966501110001", "Sara", 1).await;
+    join_group(&server, "+966501110002", "Next owner", 1).await;
+    announce_move(&server, phone(1), phone(7), 0).await;
+    let id = create(&server, batch("Hi")).await;
+
+    let taken = take(&server, id, json!({ "group_id": 1 })).await;
+
+    assert_eq!([&taken.data()["taken"], &taken.data()["refused"]], [1, 1]);
+    let refused = server.get(&format!("/batches/{id}/refused.csv")).await.text;
+    assert!(refused.contains("+966501110001"), "{refused}");
 }

@@ -10,7 +10,9 @@ use zajil_transport::TransportEvent;
 use crate::lists::preview;
 use crate::support::{TestResponse, TestServer, text};
 
+mod choices;
 mod keywords;
+mod lifts;
 
 pub(crate) const SARA: &str = "+966501234567";
 pub(crate) const OMAR: &str = "+966501234568";

@@ -111,7 +111,8 @@ pub(crate) async fn decide(visit: &Visit) -> Outcome {
             "opt_out_confirmed",
         )
     };
-    Notice::new(visit, &reply, done, visit.page())
+    // The text for a dismissal includes its warning, so that each decision takes one click.
+    Notice::of_warnings(visit, Vec::new(), done, visit.page())
         .unconfirmed(&reply.data.missing)
         .answer()
 }

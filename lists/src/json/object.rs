@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use zajil_model::column::are_same;
+use zajil_model::column::{are_same, nested_answers};
 use zajil_model::problem;
 
 use crate::limits::MAX_CELL_BYTES;
@@ -63,28 +63,43 @@ impl Object {
         let documented = !has(recipient) && has("recipient");
         let recipient = if documented { "recipient" } else { recipient };
         let mut row = RowContent::default();
-        let mut has_recipient = false;
+        let mut first_error = None;
         for (name, value) in &self.0 {
-            if name == recipient {
-                has_recipient = true;
-                row.recipient = text(name, value)?.unwrap_or_default();
-                continue;
-            }
-            match name.as_str() {
-                "variables" => row.variables.extend(variables(value)?),
-                "content" => row.content = text(name, value)?,
-                "client_ref" => row.client_ref = text(name, value)?,
-                "send_at" => row.send_at = text(name, value)?,
-                SOURCE_MEMBER => {}
-                _ => row.variables.extend(flat_variable(name, value)?),
-            }
+            let read = match name.as_str() {
+                _ if name == recipient => {
+                    text(name, value).map(|text| row.recipient = text.unwrap_or_default())
+                }
+                "variables" => add_variables(value, &mut row.variables),
+                "content" => text(name, value).map(|text| row.content = text),
+                "client_ref" => text(name, value).map(|text| row.client_ref = text),
+                "send_at" => text(name, value).map(|text| row.send_at = text),
+                SOURCE_MEMBER => Ok(()),
+                _ => flat_variable(name, value).map(|cell| {
+                    row.variables
+                        .extend(cell.into_iter().chain(answers_in(name, value)));
+                }),
+            };
+            first_error = first_error.or(read.err());
         }
-        if !has_recipient {
-            let problem = problem::row_lacks_member(recipient);
-            return Err(RowError::new(recipient, problem));
+        match first_error {
+            Some(error) => Err(RowError {
+                readings: vec![row],
+                ..error
+            }),
+            None if has(recipient) => Ok(row),
+            None => Err(RowError::new(
+                recipient,
+                problem::row_lacks_member(recipient),
+            )),
         }
-        Ok(row)
     }
+}
+
+/// Of a nested object, only its answers about consent are read.
+fn answers_in(name: &str, value: &RawValue) -> Vec<(String, String)> {
+    let json = Some(value.get()).filter(|json| json.starts_with('{'));
+    let object = json.and_then(|json| serde_json::from_str(json).ok());
+    object.map_or_else(Vec::new, |object| nested_answers(name, &object))
 }
 
 /// Reads a member without a documented name as a variable, because exports write their columns as
@@ -118,20 +133,24 @@ fn tags(value: &RawValue) -> Option<String> {
     Some(tags.join(", ")).filter(|text| text.len() <= MAX_CELL_BYTES)
 }
 
-fn variables(value: &RawValue) -> Result<Vec<(String, String)>, RowError> {
+/// Also adds the variables after a faulty one, because they may say no.
+fn add_variables(value: &RawValue, variables: &mut Vec<(String, String)>) -> Result<(), RowError> {
     if value.get() == "null" {
-        return Ok(Vec::new());
+        return Ok(());
     }
     let members: Object = serde_json::from_str(value.get())
         .map_err(|_| RowError::new("variables", problem::variables_not_object()))?;
-    let texts = members
-        .0
-        .iter()
-        .filter_map(|(name, value)| match text(name, value) {
-            Ok(text) => text.map(|text| Ok((name.clone(), text))),
-            Err(error) => Some(Err(error)),
-        });
-    texts.collect()
+    let mut result = Ok(());
+    for (name, value) in members.0 {
+        match text(&name, &value) {
+            Ok(text) => variables.extend(text.map(|text| (name, text))),
+            Err(error) => {
+                variables.extend(answers_in(&name, &value));
+                result = result.and(Err(error));
+            }
+        }
+    }
+    result
 }
 
 /// Returns a string, number or boolean as text, and `None` for `null`.

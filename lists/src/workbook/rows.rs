@@ -140,7 +140,11 @@ impl<'e> SheetRows<'e> {
         if table.is_blank(&cells) {
             return Ok(true);
         }
-        let row = number_row(&mut self.rows, line, table.row(cells))?;
+        let mut row = number_row(&mut self.rows, line, table.row(cells))?;
+        if let Err(error) = &mut row.content {
+            // A worksheet has no separators that could move its cells.
+            error.readings.truncate(1);
+        }
         Ok((self.each)(row).is_continue())
     }
 }

@@ -54,6 +54,33 @@ impl ButtonRules {
             .collect()
     }
 
+    /// Returns the buttons that probably opt out, because another translation of their template has
+    /// a stop button in the same position. A translation with as many stop buttons as the other
+    /// one only has them in another order.
+    pub fn probable_buttons(&self, translations: &[ChannelTemplate]) -> Vec<DeclaredButton> {
+        let read =
+            |template: &ChannelTemplate| (template.quick_replies(), self.stop_buttons(template));
+        let (all, mut probable) = (Vec::from_iter(translations.iter().map(read)), Vec::new());
+        let has = |stops: &[StopButton], label: &str| stops.iter().any(|stop| stop.label == label);
+        for (template, (labels, stops)) in translations.iter().zip(&all) {
+            for (at, label) in labels.iter().enumerate() {
+                let stops_elsewhere = all.iter().any(|(other_labels, other_stops)| {
+                    other_labels.len() == labels.len()
+                        && other_stops.len() > stops.len()
+                        && has(other_stops, &other_labels[at])
+                });
+                if stops_elsewhere && !has(stops, label) {
+                    probable.push(DeclaredButton {
+                        template: template.name.clone(),
+                        label: label.as_str().into(),
+                        scope: OptOutScope::Marketing,
+                    });
+                }
+            }
+        }
+        probable
+    }
+
     pub fn declared_scope(&self, template: &str, label: &str) -> Option<OptOutScope> {
         let mut own = self
             .declared

@@ -13,6 +13,7 @@ use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after, too_old};
+use crate::declined::DeclinedPeople;
 use crate::record::Sender;
 use crate::{BatchError, BatchRecord, Batches, Campaign};
 
@@ -188,9 +189,13 @@ impl Batches {
                 }
             }
         };
+        let declined = Box::pin(self.declined_people(&plan.source)).await?;
         for status in Vec::from_iter(plan.selection.statuses()) {
             let mut pages = self.row_pages(&plan.source, Some(status));
             while let Some(rows) = pages.next().await? {
+                let rows = self
+                    .without_declined(plan.source.account, rows, &declined)
+                    .await?;
                 rows.iter().for_each(&mut choose);
             }
         }
@@ -208,6 +213,25 @@ impl Batches {
         plan.rows.sort_unstable();
         plan.rows.dedup();
         Ok(())
+    }
+
+    /// A no that was uploaded after a message had failed has left no mark on that message.
+    async fn without_declined(
+        &self,
+        account: AccountId,
+        mut rows: Vec<MessageRecord>,
+        declined: &DeclinedPeople,
+    ) -> Result<Vec<MessageRecord>, BatchError> {
+        if !declined.is_empty() {
+            let addresses = Vec::from_iter(rows.iter().map(|row| row.message().recipient.clone()));
+            let mut people = self.people(account, &addresses).await?.into_iter();
+            rows.retain(|_| {
+                people
+                    .next()
+                    .is_some_and(|person| declined.first_row(&person).is_none())
+            });
+        }
+        Ok(rows)
     }
 
     /// Refuses rows whose stored parameters no longer fit their template.

@@ -51,12 +51,7 @@ impl LocalUpload {
                 .people
                 .add(self.batches.people(account, &counted).await?);
         }
-        let mut declined = self.batches.declined_rows(&self.record).await?;
-        while let Some(rows) = declined.next_page().await? {
-            taken
-                .declined
-                .add(&self.batches.declining(&self.record, &rows).await?);
-        }
+        taken.declined = self.batches.declined_people(&self.record).await?;
         *self.shared.progress.lock() = progress;
         self.cache.taken = Some(taken);
         self.cache.uncounted = uncounted.iter().map(Address::duplicate_key).collect();

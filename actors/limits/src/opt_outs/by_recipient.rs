@@ -58,6 +58,7 @@ impl OptOuts {
             requests.extend(further);
             rows.extend(requests::rows_of(account, &requests));
             rows.push(pending::put(id, account, &requests));
+            events.extend(self.lift_events(account, &requests).await?);
             events.extend(opted_out(&set, &requests));
         }
         Ok(PlannedRequests {

@@ -166,6 +166,27 @@ impl OptOutList {
         below: Option<&Address>,
         page: PageRequest,
     ) -> Result<OptOutPage, StoreError> {
+        let OptOutPage {
+            entries,
+            total,
+            next,
+        } = self.page_by_address(account, below, page).await?;
+        let widest = entries.into_iter().filter_map(|all| all.into_iter().next());
+        Ok(OptOutPage {
+            entries: widest.collect(),
+            total,
+            next,
+        })
+    }
+
+    /// Like [`Self::page`], with all [entries](Self::entries) of each address.
+    #[boxed]
+    pub async fn page_by_address(
+        &self,
+        account: AccountId,
+        below: Option<&Address>,
+        page: PageRequest,
+    ) -> Result<OptOutPage<Vec<Suppression>>, StoreError> {
         let set = self.suppressions(account).await?;
         let skip = usize::try_from(page.skip).unwrap_or(usize::MAX);
         let mut addresses = set.page(below, skip, page.limit + 1);
@@ -177,9 +198,8 @@ impl OptOutList {
                 .map(|address| self.entries(account, address)),
         )
         .await?;
-        let widest = entries.into_iter().filter_map(|all| all.into_iter().next());
         Ok(OptOutPage {
-            entries: widest.collect(),
+            entries,
             total: set.len() as u64,
             next: addresses.pop().filter(|_| has_more),
         })

@@ -157,6 +157,7 @@ impl Directory {
         for batch in writes.chunks(ROW_BATCH_SIZE) {
             let written = self.store().write(batch.to_vec()).await;
             self.inner.keywords.forget(&instance);
+            self.inner.probable_buttons.forget(&instance);
             let facts = &self.inner.template_facts;
             facts.forget_where(|key| key.0 == instance);
             written?;

@@ -1,8 +1,10 @@
 //! Declared stop buttons. They belong to the account and are stored apart from the templates, because
 //! people tap messages whose template has long been edited or deleted.
 
+use std::sync::Arc;
+
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, Terminated, TypedRow, TypedTable};
-use zajil_model::id::AccountId;
+use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, label_key};
 use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
@@ -44,7 +46,9 @@ impl Directory {
                 .at("label")
                 .into());
         }
-        Ok(row.set(store, button).await?)
+        row.set(store, button).await?;
+        self.inner.probable_buttons.clear();
+        Ok(())
     }
 
     /// Returns whether the button was declared.
@@ -59,6 +63,7 @@ impl Directory {
         let is_declared = row.get_bytes(self.store()).await?.is_some();
         if is_declared {
             self.store().write(vec![row.delete()]).await?;
+            self.inner.probable_buttons.clear();
         }
         Ok(is_declared)
     }
@@ -69,6 +74,28 @@ impl Directory {
             words: self.opt_out_rules(account).await?.0,
             declared: BUTTONS.scan(account).all(self.store()).await?,
         })
+    }
+
+    /// Returns the [probable stop buttons](ButtonRules::probable_buttons) of an instance's templates.
+    #[boxed]
+    pub async fn probable_stop_buttons(
+        &self,
+        account: AccountId,
+        instance: InstanceId,
+    ) -> Result<Arc<[DeclaredButton]>, StoreError> {
+        let read = || {
+            let directory = self.clone();
+            async move {
+                let templates = directory.channel_templates(instance, None).await?;
+                let rules = directory.button_rules(account).await?;
+                let by_name = templates.chunk_by(|one, other| one.name == other.name);
+                let translated = by_name.filter(|translations| translations.len() > 1);
+                Ok(translated
+                    .flat_map(|all| rules.probable_buttons(all))
+                    .collect())
+            }
+        };
+        self.inner.probable_buttons.get(&instance, read).await
     }
 
     /// Returns the declarations of a label in all templates.

@@ -28,6 +28,8 @@ use zajil_tasks::boxed;
 use super::Feed;
 use super::events::{AccountEvent, AppendEvents, encode_all};
 
+mod staged;
+
 /// Maximum number of events of an account that wait in memory. That is the progress of a hundred
 /// batches while the account's shard has no owner for a minute and a half.
 const MAX_WAITING: usize = 1_000;

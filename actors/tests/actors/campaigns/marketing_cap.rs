@@ -98,7 +98,7 @@ async fn cap_outlasts_a_crash_spares_service_and_ends() {
     assert!(!world.is_skipped(offer(LISTED)).await);
     world.crash_and_restart().await;
 
-    fast_forward(DAY - 10).await;
+    fast_forward(DAY - 3_610).await;
     assert!(world.is_skipped(offer(LISTED)).await);
     assert!(!world.is_skipped(text(LISTED, "Code")).await);
     seconds(70).await;

@@ -145,3 +145,36 @@ async fn stop_to_two_numbers_at_once_is_confirmed_once() {
 
     assert_eq!(sent(&world).await, ["Done."]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_search_of_earlier_replies_is_repeated() {
+    let (faults, store) = store_with_faults();
+    let mut world = World::on(store, per_second(100.0)).await;
+    world.receive(&person(Some(ANNA), None), "Blue", 0).await;
+    let (engine, account) = (world.engine.clone(), world.account);
+    let add = |account: &mut Account| account.stop_words = vec!["blue".into()];
+    engine
+        .directory()
+        .change_account(account, add)
+        .await
+        .unwrap();
+    faults.refuse_writes_after(Some(1));
+    engine
+        .callbacks()
+        .apply_declarations(account, engine.audit_log())
+        .await;
+    faults.refuse_writes_after(None);
+    world.crash_and_restart().await;
+    assert!(!world.suppresses(ANNA).await);
+
+    let engine = &world.engine;
+    engine
+        .callbacks()
+        .resume_searches(engine.audit_log())
+        .await
+        .unwrap();
+
+    assert!(world.suppresses(ANNA).await);
+    let left = zajil_actors::callbacks::declarations::SEARCHES.scan(());
+    assert_eq!(left.entries(&*faults).await.unwrap(), []);
+}

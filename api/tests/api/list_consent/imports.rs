@@ -148,3 +148,26 @@ async fn only_answers_about_offers_change_a_contact() {
         assert_eq!(club_reached(&server, "marketing").await, people, "{column}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn unreadable_row_opts_a_contact_out_only_beyond_doubt() {
+    let server = with_club(2).await;
+    let [one, two] = [1, 2].map(number);
+    let list = format!("phone,name,opt_in\n{one},Doe, Jane,no\n{two},Omar,yes,no\n");
+
+    send(&server, CONTACTS, "text/csv", list).await;
+
+    assert_eq!(club_reached(&server, "marketing").await, [2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_ivorian_number_can_be_a_contact() {
+    let server = TestServer::new().await;
+    let contact = json!({ "phone_number": "+22507123456", "name": "Awa" });
+
+    assert_eq!(server.post("/contacts", contact).await.status, 201);
+    assert_eq!(
+        import(&server, CONTACTS, "phone\n+22507123457\n").await["added"],
+        1
+    );
+}

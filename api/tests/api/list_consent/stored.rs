@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use zajil_model::id::BatchId;
 
 use crate::audience_checks::{fates, number, post};
-use crate::audiences::{batch, create, filled, rows_of, take};
+use crate::audiences::{batch, cancel_and_retry, create, filled, messages, rows_of, take};
 use crate::lists::{preview, send};
 use crate::support::{TestResponse, TestServer};
 
@@ -206,4 +206,70 @@ async fn offer_to_the_people_of_a_notice_obeys_its_list() {
 
     assert_eq!(reached(&server, offer).await, [2]);
     assert_eq!(declined(&server, offer).await, [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_in_an_unreadable_row_counts() {
+    let server = TestServer::new().await;
+    let everybody = list(&[1, 2, 3, 4].map(|person| (person, "yes")));
+    let id = filled(&server, batch("Hi"), &everybody).await;
+    let [one, two, three, four] = [1, 2, 3, 4].map(number);
+    let broken = format!(
+        "name,phone,city,opt_in\nDoe, J,{one},Abha,no\nA,{two},Abha, Asir,no\n\
+         B,{three},Abha, Asir,yes\n\"C\"x,{four},Abha,no\n"
+    );
+
+    let added = add(&server, id, 4, &broken).await;
+
+    assert!(
+        added.text.contains("unreadable_row_says_no"),
+        "{}",
+        added.text
+    );
+    assert_eq!(reached(&server, id).await, [3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn nested_no_counts_unless_it_is_about_something_else() {
+    let server = TestServer::new().await;
+    let rows = [
+        json!({ "consent": { "whatsapp": false } }),
+        json!({ "sms_marketing_consent": { "state": "unsubscribed" } }),
+        json!({ "settings": { "opt_out": { "value": true } } }),
+        json!({ "consent": { "whatsapp": true, "sms": false, "text": "Join us" } }),
+        json!({ "email": { "opt_out": true }, "order": { "paid": false } }),
+    ];
+    let lines = (1..).zip(rows).map(|(person, mut row)| {
+        row["recipient"] = json!(number(person));
+        row.to_string() + "\n"
+    });
+    let id = create(&server, batch("Hi")).await;
+
+    let path = format!("/batches/{id}/recipients");
+    send(
+        &server,
+        &path,
+        "application/x-ndjson",
+        String::from_iter(lines),
+    )
+    .await;
+
+    assert_eq!(reached(&server, id).await, [4, 5]);
+    assert_eq!(declined(&server, id).await, [1, 2, 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_after_the_end_of_a_message_stops_its_retry() {
+    let server = TestServer::new().await;
+    let id = filled(&server, batch("Hi"), &list(&[(1, "yes"), (2, "yes")])).await;
+    let first = messages(&server, id).await.0[0];
+    let cancelled = server
+        .post(&format!("/messages/{first}/cancel"), json!({}))
+        .await;
+    assert_eq!(cancelled.status, 200, "{}", cancelled.text);
+    add(&server, id, 2, &list(&[(1, "no")])).await;
+
+    let retry = cancel_and_retry(&server, id).await;
+
+    assert_eq!(reached(&server, retry).await, [2]);
 }

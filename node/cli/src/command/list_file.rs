@@ -237,6 +237,7 @@ fn write(row: Row, body: &mut Vec<u8>) {
             Ok(_) => RowError::new("row", problem::row_too_large(MAX_ROW_BYTES)),
             Err(error) => RowError {
                 text: String::new(),
+                readings: Vec::new(),
                 ..error
             },
         });

@@ -1,14 +1,17 @@
 //! `zajil opt-out`: lists recipients who opted out, opts others out, and removes opt-outs.
 
+use std::path::PathBuf;
+
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use zajil_contract::opt_outs::{
-    CreateSuppression, DeleteSuppression, ImportSuppressions, ListSuppressions, NewSuppression,
-    Suppression,
+    CreateSuppression, DeleteSuppression, ExportSuppressions, ImportSuppressions, ListSuppressions,
+    NewSuppression, Suppression,
 };
 use zajil_contract::words::OptOutScope;
 use zajil_tasks::boxed;
 
+use super::download::{Readers, download};
 use super::filter::FilterArgs;
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
@@ -47,7 +50,7 @@ pub enum SuppressionAction {
         r#"zajil opt-out create +966501234567 --reason "Asked by phone""#,
         "zajil opt-out create +966501234567 --scope marketing",
     ]))]
-    #[command(name = "create", alias = "add")]
+    #[command(name = "create")]
     Add {
         /// Phone numbers or user ids, or `-` to read them from standard input, one on each line.
         #[arg(required = true, value_name = "RECIPIENT")]
@@ -67,12 +70,18 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
+    /// Download all opt-outs, as a CSV file that you can import again.
+    #[command(after_help = examples(&["zajil opt-out export opt-outs.csv"]))]
+    Export {
+        /// File to create [default: standard output].
+        file: Option<PathBuf>,
+    },
     /// Delete an opt-out that you have created.
     ///
     /// You cannot delete an opt-out that the person chose themselves. If a reply such as "Cancel"
     /// was mistaken for an opt-out, use `zajil opt-out lift`.
     #[command(after_help = examples(&["zajil opt-out delete +966501234567"]))]
-    #[command(name = "delete", alias = "remove")]
+    #[command(name = "delete")]
     Remove {
         /// Phone number or WhatsApp user id of the person.
         recipient: String,
@@ -130,6 +139,10 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
                     .date_order(&filter.date_order)
             };
             list.import(&client, call, json).await?;
+        }
+        SuppressionAction::Export { file } => {
+            let call = ExportSuppressions::call();
+            download(&client, call, file.as_deref(), Readers::Owner).await?;
         }
         SuppressionAction::Possible(action) => possible::run(&client, action, json).await?,
         SuppressionAction::Doubtful(action) => doubtful::run(&client, action, json).await?,

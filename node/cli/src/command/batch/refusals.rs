@@ -99,7 +99,7 @@ impl Group {
     }
 
     fn text(&self) -> String {
-        let errors = Vec::from_iter(self.first.errors.values().map(shown)).join(" ");
+        let errors = Vec::from_iter(self.first.errors.values().flatten().map(shown)).join(" ");
         let (errors, examples) = (with_options(&errors), self.examples.join(", "));
         match self.rows {
             0 | 1 => format!("  {errors}\n    {examples}\n"),

@@ -81,6 +81,7 @@ pub(super) async fn run(client: &NodeClient, action: PossibleAction, json: bool)
             )
         }
     };
+    output::warnings(&reply);
     let (recipient, missing) = (shown(&reply.data.phone_number), shown(&reply.data.missing));
     if !missing.is_empty() {
         output::warning(&format!("{missing} may not know the decision yet"));

@@ -135,7 +135,7 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
         let used_limit = if command == BatchCommand::Seal {
             warnings::used_daily_limit(call, &record, None).await
         } else {
-            None
+            Vec::new()
         };
         let BatchUpdate { view, barrier } = call
             .batches()

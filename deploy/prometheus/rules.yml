@@ -108,7 +108,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Zajil has never received a callback (a delivery receipt or a reply) from Meta for {{ $value }} of your WhatsApp numbers."
-          description: Zajil cannot see who opts out by replying STOP, but these numbers keep sending, including marketing. Their setup is probably incomplete. Run `zajil status` to find the numbers.
+          description: Zajil cannot see who opts out by replying STOP, so by default the marketing messages of these numbers wait. Their setup is probably incomplete. Run `zajil status` to find the numbers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnocallbacks"
 
       - alert: ZajilTemplateHeld
@@ -234,7 +234,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
-          description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token.
+          description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token. The alert ends within 25 hours after that.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilaccesstokenends"
 
       # Ignore a few refused requests, because anybody can forge them. If Meta's own requests are
@@ -447,6 +447,15 @@ groups:
           summary: "The cluster certificate of node {{ $labels.instance }} expires within 30 days."
           description: Once the certificate has expired, the node cannot connect to the other nodes. To replace the certificates, you must stop all nodes.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcertificateends"
+
+      # Tools such as cert-manager renew a certificate 30 days before its end.
+      - alert: ZajilDatabaseCertificateEnds
+        expr: min by (certificate) (zajil_cql_certificate_end_time_seconds) - time() < 14 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: "A certificate for TLS to the database ({{ $labels.certificate }}) expires within 14 days."
+          description: Once the certificate has expired, the node cannot connect to the database. Replace the certificate, and restart the nodes one at a time.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildatabasecertificateends"
 
       # Ignore a few packets, because some are also dropped when nodes restart or keys change.
       - alert: ZajilForgedPackets

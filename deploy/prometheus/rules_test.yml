@@ -166,7 +166,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: Zajil has never received a callback (a delivery receipt or a reply) from Meta for 1 of your WhatsApp numbers.
-              description: Zajil cannot see who opts out by replying STOP, but these numbers keep sending, including marketing. Their setup is probably incomplete. Run `zajil status` to find the numbers.
+              description: Zajil cannot see who opts out by replying STOP, so by default the marketing messages of these numbers wait. Their setup is probably incomplete. Run `zajil status` to find the numbers.
               runbook_url: docs/ALERTS.md#zajilnocallbacks
 
   - name: ZajilNoCallbacks ignores a short fault, and other causes
@@ -523,7 +523,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
-              description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token.
+              description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token. The alert ends within 25 hours after that.
               runbook_url: docs/ALERTS.md#zajilaccesstokenends
 
   - name: ZajilWebhooksRefused fires when many events are refused
@@ -913,6 +913,27 @@ tests:
       - { series: 'zajil_link_certificate_end_time_seconds{instance="a"}', values: 315360000x20 }
     alert_rule_test:
       - { eval_time: 10m, alertname: ZajilCertificateEnds, exp_alerts: [] }
+
+  - name: ZajilDatabaseCertificateEnds fires 14 days before the end
+    interval: 1m
+    input_series:
+      - { series: 'zajil_cql_certificate_end_time_seconds{instance="a",certificate="client"}', values: 1209900x20 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilDatabaseCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: ticket, certificate: client }
+            exp_annotations:
+              summary: A certificate for TLS to the database (client) expires within 14 days.
+              description: Once the certificate has expired, the node cannot connect to the database. Replace the certificate, and restart the nodes one at a time.
+              runbook_url: docs/ALERTS.md#zajildatabasecertificateends
+
+  - name: ZajilDatabaseCertificateEnds is silent 30 days before the end
+    interval: 1m
+    input_series:
+      - { series: 'zajil_cql_certificate_end_time_seconds{instance="a",certificate="10.0.0.11"}', values: 2592000x20 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: ZajilDatabaseCertificateEnds, exp_alerts: [] }
 
   - name: ZajilForgedPackets fires for packets and for connections
     interval: 1m

@@ -46,6 +46,12 @@ crate::listed_enum! {
     }
 }
 
+impl FaultCause {
+    pub const fn is_about_callbacks(self) -> bool {
+        matches!(self, Self::CallbacksStopped | Self::NoCallbacks)
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
     pub cause: FaultCause,

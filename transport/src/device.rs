@@ -97,7 +97,7 @@ pub trait Device: Send + Sync + fmt::Debug {
     async fn store_events(&self, events: Vec<TransportEvent>) -> Result<(), DeviceError>;
 
     /// The time from which stop words in the phone's history count.
-    fn history_since(&self) -> Timestamp;
+    async fn history_since(&self) -> Result<Timestamp, DeviceError>;
 
     /// Like [`Self::store_events`], but keeps only messages that change the consent of their sender.
     async fn store_history(&self, messages: Vec<InboundMessage>) -> Result<(), DeviceError>;

@@ -1,4 +1,4 @@
-//! Finds out whether other messages leave too little of Meta's daily limit for a batch.
+//! Finds out whether a batch and other messages compete for Meta's daily limit.
 
 use rustc_hash::FxHashSet;
 use zajil_actors_limits::daily_limit::Business;
@@ -11,8 +11,9 @@ use super::listing::CONCURRENT_READS;
 use super::{BatchError, BatchRecord, Batches, rate};
 
 impl Batches {
-    /// Returns a warning if a draft would have to wait for places that other messages have taken,
-    /// or that other batches will take first. `rows` is `None` if the draft's rows are stored.
+    /// Warns if a draft would have to wait for places that other messages have taken or that other
+    /// batches will take first, and if it would leave no places to single messages. `rows` is `None`
+    /// if the draft's rows are stored.
     ///
     /// A batch that has started gets no warning, because its own places cannot be told from the
     /// others.
@@ -21,12 +22,16 @@ impl Batches {
         &self,
         record: &BatchRecord,
         rows: Option<u64>,
-    ) -> Result<Option<Problem>, BatchError> {
+    ) -> Result<Vec<Problem>, BatchError> {
         if record.text.channel_template.is_none() || record.life.state != BatchState::Draft {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let (ports, mut seen) = (&self.0.ports, FxHashSet::default());
-        for instance in record.read_senders(ports).await? {
+        let (mut used, mut unreserved) = (None, None);
+        let mut senders = record.read_senders(ports).await?;
+        // The number with the smallest reserve decides how much a batch can take of its business.
+        senders.sort_by_key(|sender| sender.pace.singles_percent);
+        for instance in senders {
             let business = Business::of(&ports.directory, &instance);
             if seen.insert(business)
                 && let Some(usage) = ports.instances.daily_limit(&instance).await
@@ -39,12 +44,18 @@ impl Batches {
                 let others = self.other_batches(record, business, now).await?;
                 let taken = usage.taken_at(record.sends_from(now), &others);
                 let limit = usage.limit_beside(instance.pace.singles_percent);
-                if taken > 0 && rows > u64::from(limit).saturating_sub(taken) {
-                    return Ok(Some(problem::daily_limit_used(taken, usage.limit)));
+                let left = u64::from(limit).saturating_sub(taken);
+                if instance.pace.singles_percent == 0 && rows >= left {
+                    unreserved =
+                        Some(problem::daily_limit_unreserved().for_instance(&instance.name));
+                }
+                if taken > 0 && rows > left {
+                    used = Some(problem::daily_limit_used(taken, usage.limit));
+                    break;
                 }
             }
         }
-        Ok(None)
+        Ok(used.into_iter().chain(unreserved).collect())
     }
 
     /// Returns the start and the unsent rows of the newest running and scheduled batches that send

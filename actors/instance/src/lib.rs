@@ -33,6 +33,7 @@ pub mod devices;
 mod fault_watches;
 mod figures;
 mod gauges;
+mod idle_checks;
 mod opt_out_barrier;
 mod particulars;
 mod phone;

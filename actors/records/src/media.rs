@@ -156,7 +156,7 @@ pub enum MediaError {
     /// The channel does not accept the type or the size.
     #[error("the channel does not accept the file")]
     Unfit(Unfit),
-    #[error("the files of the account would be larger than {} MB together", .0 >> 20)]
+    #[error("the files of the account would be larger than {} MB together: delete files, or raise `media.account_quota`", .0 >> 20)]
     AccountFull(u64),
     /// Too many transfers are running, or others keep changing the same rows.
     #[error("too many files at once")]

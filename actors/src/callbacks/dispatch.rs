@@ -14,7 +14,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::{Notice, TransportEvent};
 
-use super::{Callbacks, SignedBody, not_stored};
+use super::{Callbacks, SignedBody};
 use crate::directory::apps::{App, AppKey, FOR_STRANGERS};
 use crate::directory::routes::{Route, SignerId, signer_id};
 use crate::rows::read_all;
@@ -90,7 +90,7 @@ impl Callbacks {
                 .directory
                 .app(post.app, lifetime)
                 .await
-                .map_err(not_stored)?;
+                .map_err(|error| self.not_stored(&error))?;
             // Without a warning, because anybody can invent the names of apps.
             let app = app.ok_or(problem::wrong_signature())?;
             if let Some(verified) = Verified::of(app, post) {
@@ -145,7 +145,9 @@ impl Callbacks {
         }
         let (mut dispatched, current) = (
             Dispatched::default(),
-            read_all(reads).await.map_err(not_stored)?,
+            read_all(reads)
+                .await
+                .map_err(|error| self.not_stored(&error))?,
         );
         let is_found = !current.is_empty() && current.iter().all(|routes| old.has_signed(routes));
         for (notice, routes) in notices.iter().zip(current) {
@@ -195,7 +197,9 @@ impl Verified {
     /// Assigns events to those of the addressed instances whose secret signed the post.
     fn assign(&self, notice: &Notice, addressed: &[Route], dispatched: &mut Dispatched) {
         let is_known = self.has_signed(addressed);
-        if !is_known && addressed.iter().any(|route| self.has_old_secret(route)) {
+        // The channel has to repeat the events until their instance has the new secret, whichever
+        // account has saved it first. An instance without a secret expects no events.
+        if !is_known && addressed.iter().any(|route| route.signer != signer_id("")) {
             dispatched.has_old_secrets = true;
         } else if !is_known {
             dispatched.unknown += notice.events.len();
@@ -224,14 +228,6 @@ impl Verified {
     fn has_signed(&self, routes: &[Route]) -> bool {
         routes.iter().any(|route| route.signer == self.signer)
     }
-
-    /// Whether an instance still has an old secret, while another instance of the account has the
-    /// one that signed the post.
-    fn has_old_secret(&self, route: &Route) -> bool {
-        let is_newer =
-            |other: &Route| other.account == route.account && other.signer == self.signer;
-        route.signer != signer_id("") && self.app.routes.iter().any(is_newer)
-    }
 }
 
 #[cfg(test)]
@@ -252,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn events_wait_until_all_instances_of_an_account_have_the_new_secret() {
+    fn events_wait_until_their_instance_has_the_new_secret() {
         let routes = vec![
             route(1, 1, "new"),
             route(2, 1, "old"),
@@ -280,10 +276,7 @@ mod tests {
         };
 
         assert_eq!(dispatch("1"), (1, false));
-        assert_eq!(dispatch("2"), (0, true));
-        // Instance 3 has no secret, so its events are dropped. The events of instance 4 are
-        // dropped, too: no instance of its account has the new secret, so its old secret must not
-        // make the channel repeat the post.
-        assert_eq!([dispatch("3"), dispatch("4")], [(0, false); 2]);
+        assert_eq!([dispatch("2"), dispatch("4")], [(0, true); 2]);
+        assert_eq!([dispatch("3"), dispatch("5")], [(0, false); 2]);
     }
 }

@@ -19,10 +19,10 @@ use zajil_model::webhook::{EventKind, Selection};
 use zajil_storage::StoreError;
 use zajil_transport::{Callback, Change, ChangeSubject, TransportEvent};
 
+use super::Callbacks;
 use super::answered::Reference;
 use super::dispatch::{Dispatched, InstanceKey, Post, Verified};
 use super::reply::Reply;
-use super::{Callbacks, not_stored};
 use crate::feed::events::{self, AccountEvent};
 use crate::inbound::InboundRecord;
 use crate::inbound::changes::{self, ChangeKey, StoredChange};
@@ -66,7 +66,8 @@ impl Callbacks {
         let mut relaying = BTreeSet::new();
         for (account, _) in dispatched.events.keys().chain(dispatched.statements.keys()) {
             let selections = self.webhooks.meta_selections(*account).await;
-            if !selections.map_err(not_stored)?.is_empty() {
+            let selections = selections.map_err(|error| self.not_stored(&error))?;
+            if !selections.is_empty() {
                 relaying.insert(*account);
             }
         }

@@ -88,15 +88,15 @@ pub(super) async fn beyond_estimates(
         .collect()
 }
 
-/// Warns if other messages leave too little of the daily limit for a draft. `rows` is `None` if its
+/// Warns if a draft and other messages compete for the daily limit. `rows` is `None` if its
 /// rows are stored. A failed read gives no warning: it must not fail the request.
 pub(super) async fn used_daily_limit(
     api: &ApiState,
     record: &BatchRecord,
     rows: Option<u64>,
-) -> Option<Problem> {
+) -> Vec<Problem> {
     let used = api.batches().used_daily_limit(record, rows);
-    Box::pin(used).await.ok()?
+    Box::pin(used).await.unwrap_or_default()
 }
 
 async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Option<u64> {

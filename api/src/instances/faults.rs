@@ -91,6 +91,7 @@ fn explain(fault: &Fault, advice: impl Fn(Failure) -> Advice) -> (Problem, Optio
         FaultCause::TemplateHeld => (problem::template_held(), Some(problem::unpause_or_edit())),
         FaultCause::CallbacksStopped if fault.delays => (problem::marketing_waits(), repair),
         FaultCause::CallbacksStopped => (problem::callbacks_stopped(), repair),
+        FaultCause::NoCallbacks if fault.delays => (problem::first_callback_awaited(), repair),
         FaultCause::NoCallbacks => (problem::no_callback_ever(), repair),
         FaultCause::Failing => (
             problem::failing(),

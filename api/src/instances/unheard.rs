@@ -2,7 +2,6 @@
 
 use zajil_actors::batch::BatchRecord;
 use zajil_model::channel_warning::WarningKind;
-use zajil_model::fault::FaultCause;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::Purpose;
 use zajil_model::problem::{self, Problem};
@@ -33,12 +32,6 @@ async fn name_if_unheard(api: &ApiState, account: AccountId, id: InstanceId) -> 
     let mut kinds = warnings.into_iter().flatten().map(|warning| warning.kind);
     let is_warned = kinds.any(|kind| kind == WarningKind::CallbacksMissing);
     let faults = api.instances().session_status(&instance).await.faults;
-    let mut causes = faults.iter().map(|fault| fault.cause);
-    let is_silent = causes.any(|cause| {
-        matches!(
-            cause,
-            FaultCause::NoCallbacks | FaultCause::CallbacksStopped
-        )
-    });
+    let is_silent = faults.iter().any(|fault| fault.cause.is_about_callbacks());
     (is_warned || is_silent).then(|| instance.name.clone())
 }

@@ -51,7 +51,7 @@ pub enum CallbackNeed {
     Unused,
     /// They are a fault.
     Expected,
-    /// Marketing also waits, if callbacks have arrived before.
+    /// Marketing also waits.
     Required,
 }
 
@@ -168,9 +168,8 @@ impl Silence {
 
     /// Returns the earliest time of the next trial message, if marketing waits.
     pub fn trial_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let waits = self.heard_at.is_some() && self.need == CallbackNeed::Required;
         self.overdue(now)
-            .filter(|_| waits)
+            .filter(|_| self.need == CallbackNeed::Required)
             .map(|round| round.last + TRIAL_AFTER)
     }
 

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
-use zajil_graph_simulator::credentials::{WABA_ID, phone_number_id};
+use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID, phone_number_id};
 use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{
     CloudScenario, appointment_template, instance_request, post_signed_webhook,
@@ -95,5 +95,37 @@ async fn many_numbers_of_another_account_take_no_callbacks_and_no_limit() -> Res
         scenario.customer.count(Status::Read).await
     })
     .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stop_waits_for_the_account_that_still_has_the_old_secret() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (operator, number) = (&scenario.operator, phone_number_id(1));
+    let account = other_account(&scenario, [number.clone()].into_iter()).await;
+    let stop = json!({ "id": "wamid.stop", "from": &phone_number(1)[1..],
+        "type": "text", "text": { "body": "STOP" } });
+    let value = json!({ "metadata": { "phone_number_id": number }, "messages": [stop] });
+    let changes = json!([{ "field": "messages", "value": value }]);
+    let body = json!({ "entry": [{ "id": WABA_ID, "changes": changes }] }).to_string();
+    let post = async || {
+        let response = post_signed_webhook(&scenario.node, APP_SECRET, &body).await;
+        response.status
+    };
+    assert_eq!(post().await, 503);
+
+    let path = format!("/instances/number-{number}");
+    let secrets = json!({ "secrets": { "app_secret": APP_SECRET } });
+    let changed = operator.dashboard(account.id, Method::PATCH, &path, Some(secrets));
+    changed.await.expect_status(200);
+
+    eventually(seconds(20), 200, post).await;
+    let other = operator.customer(&account.key);
+    let opt_outs = async || other.must_get("/suppressions").await["total"].take();
+    eventually(seconds(20), json!(1), opt_outs).await;
+    assert_eq!(
+        scenario.customer.must_get("/suppressions").await["total"],
+        0
+    );
     Ok(())
 }

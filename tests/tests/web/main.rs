@@ -8,6 +8,7 @@ mod limits;
 mod moves;
 mod other_number;
 mod released_data;
+mod resending;
 mod sessions;
 mod support;
 mod unreadable;

@@ -22,6 +22,7 @@ use zajil_transport::{
 };
 
 use crate::accounts::Business;
+use crate::errors::INVALID_TOKEN;
 use crate::fields::{Access, MARKETING_MESSAGES, MESSAGING_ACCOUNT_ID, is_on};
 use crate::graph::{MAX_ANSWER, request};
 use crate::numbers::{Number, Numbers};
@@ -35,6 +36,7 @@ use crate::{events, payload};
 
 mod media;
 mod reference;
+mod refused_token;
 mod routes;
 mod syncing;
 mod template;
@@ -72,6 +74,7 @@ pub(crate) struct Instance {
     is_offline: AtomicBool,
     /// Whether the instance waits in the queue for reading its profile.
     is_queued: AtomicBool,
+    is_token_watched: AtomicBool,
     aborted: CancellationToken,
 }
 
@@ -115,6 +118,7 @@ impl CloudTransport {
             is_stopped: AtomicBool::new(false),
             is_offline: AtomicBool::new(false),
             is_queued: AtomicBool::new(false),
+            is_token_watched: AtomicBool::new(false),
             aborted: CancellationToken::new(),
             shared,
         });
@@ -245,6 +249,14 @@ impl Instance {
         self.report(events::of(&frame, outcome, particulars, at).collect());
         if outcome == Outcome::NotSent {
             self.go_offline();
+        } else if matches!(
+            outcome,
+            Outcome::Refused {
+                code: INVALID_TOKEN,
+                ..
+            }
+        ) {
+            self.watch_refused_token();
         }
     }
 
@@ -363,7 +375,7 @@ impl Instance {
     }
 
     /// Reads the profile, unless another instance of the same number has read it meanwhile.
-    pub(crate) async fn dequeued(&self) {
+    pub(crate) async fn dequeued(self: &Arc<Self>) {
         self.is_queued.store(false, Ordering::Relaxed);
         if self.number.claim(self.shared.clock.mono()) {
             self.read_profile().await;

@@ -1,5 +1,6 @@
 //! Reads the profile of a phone number from Meta: the number itself, its quality and its limits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -67,13 +68,17 @@ impl Profile {
 }
 
 impl Instance {
-    pub(crate) async fn read_profile(&self) {
+    pub(crate) async fn read_profile(self: &Arc<Self>) {
         let lookup = match lookup::number(&self.shared.graph, &self.access, FIELDS).await {
             Ok(lookup) => lookup,
             Err(failed) => {
                 tracing::warn!(instance = %self.id, error = %failed.error, "cannot read the number");
                 self.number.on_read_failed(self.shared.clock.mono());
-                return self.report(self.restriction(&failed).into_iter().collect());
+                if let Some(hold) = self.restriction(&failed) {
+                    self.watch_refused_token();
+                    self.report(vec![hold]);
+                }
+                return;
             }
         };
         if let Some(error) = &lookup.refusal {
@@ -100,7 +105,7 @@ impl Instance {
 
     /// Returns the restriction that a failed read reveals: an invalid token, or an unknown number.
     /// Other errors say nothing about messages, because reads have their own permission and limits.
-    fn restriction(&self, failed: &LookupError) -> Option<TransportEvent> {
+    pub(crate) fn restriction(&self, failed: &LookupError) -> Option<TransportEvent> {
         let ManagementError::Refused { code, .. } = failed.error else {
             return None;
         };

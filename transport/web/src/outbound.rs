@@ -17,6 +17,7 @@ use zajil_transport::Outbound;
 use crate::connection::Connection;
 use crate::metrics;
 use crate::new_chats::{self, Event, LOCKED, QUOTA_USED};
+use crate::store::Table;
 use chat::Chat;
 pub(crate) use outcome::Outcome;
 use outcome::STALE_GROUP;
@@ -132,6 +133,8 @@ impl Attempt {
             return Err(Outcome::temporary(problem::no_lease()));
         }
         chat::check_open(connection)?;
+        let (id, purpose) = (self.id.to_string(), stored.purpose());
+        connection.store.put(Table::Purposes, id, &purpose)?;
         let ack = connection.listener.expect_ack(self.id);
         let options = SendOptions::default().with_message_id(self.id);
         self.outcome = Outcome::Ambiguous;

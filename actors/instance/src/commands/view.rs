@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
-use zajil_model::fault::FaultCause;
 use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::hold::Holds;
 use zajil_model::instance::{Instance, SessionState};
@@ -73,7 +72,7 @@ impl Instances {
         let mut delaying = status.faults.iter().filter(|fault| fault.delays);
         let message = MessageFacts {
             hold: holds.active(now).next(),
-            awaits_callbacks: delaying.any(|fault| fault.cause == FaultCause::CallbacksStopped),
+            awaits_callbacks: delaying.any(|fault| fault.cause.is_about_callbacks()),
             repeats_until: status.repeats_until,
             ..MessageFacts::default()
         };

@@ -5,12 +5,31 @@
 
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
+use zajil_model::phone::Phone;
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_transport::TransportEvent;
 
 use super::Devices;
 
 impl Devices {
+    /// Returns when the account created its first instance for a phone. What people wrote before
+    /// that was no reply to Zajil, and may be private.
+    pub(super) async fn first_use(
+        &self,
+        instance: &Instance,
+        phone: Phone,
+    ) -> Result<Timestamp, StoreError> {
+        let all = self.directory.instances_ever(instance.account).await?;
+        let had_phone = |other: &&Instance| {
+            let mut phones = other.phone.into_iter().chain(other.link.last_phone);
+            other.transport == instance.transport
+                && phones.any(|known| known.opt_out_key() == phone.opt_out_key())
+        };
+        let times = all.iter().filter(had_phone).map(|other| other.created_at);
+        Ok(times.fold(instance.created_at, Ord::min))
+    }
+
     /// Returns the messages that change the consent of their sender, also by ending a possible opt-out.
     pub(super) async fn missed_requests(
         &self,

@@ -36,9 +36,19 @@ pub(super) struct OpenDevice {
     pub(super) record: DeviceRecord,
     pub(super) rows: DeviceRows,
     pub(super) phone: OnceLock<Phone>,
+    pub(super) first_used_at: OnceLock<Timestamp>,
 }
 
 impl OpenDevice {
+    async fn first_used_at(&self, phone: Phone) -> Result<Timestamp, DeviceError> {
+        if let Some(at) = self.first_used_at.get() {
+            return Ok(*at);
+        }
+        let read = self.devices.first_use(&self.instance, phone).await;
+        let at = read.map_err(failed)?;
+        Ok(*self.first_used_at.get_or_init(|| at))
+    }
+
     /// Stores a change of the instance, and returns when its actor obeys it.
     async fn change_instance(
         &self,
@@ -137,8 +147,10 @@ impl Device for OpenDevice {
         let awaits_history = self.awaits_history.load(Ordering::Relaxed);
         // A backup may be older than the first pairing.
         let is_restored = self.record.is_restored_since(self.instance.created_at);
+        let first_used_at = self.first_used_at(phone).await.map_err(interrupted)?;
+        let had_other_instance = first_used_at < self.instance.created_at;
         let link = move |instance: &mut Instance| {
-            let may_have_missed = is_restored || instance.link.was_linked();
+            let may_have_missed = is_restored || had_other_instance || instance.link.was_linked();
             instance.on_paired(phone, awaits_history && may_have_missed);
         };
         match self.change_instance(link).await {
@@ -192,8 +204,11 @@ impl Device for OpenDevice {
             .map_err(failed)
     }
 
-    fn history_since(&self) -> Timestamp {
-        self.instance.created_at
+    async fn history_since(&self) -> Result<Timestamp, DeviceError> {
+        match self.phone() {
+            Some(phone) => self.first_used_at(phone).await,
+            None => Ok(self.instance.created_at),
+        }
     }
 
     async fn store_history(&self, messages: Vec<InboundMessage>) -> Result<(), DeviceError> {

@@ -123,6 +123,7 @@ impl Devices {
             opening,
             owner,
             awaits_history: false.into(),
+            first_used_at: OnceLock::new(),
             record,
             rows,
         }))

@@ -11,9 +11,7 @@ use zajil_actors_runtime::rows::{
 };
 use zajil_actors_runtime::shard_locks::ShardLocks;
 use zajil_model::id::{AccountId, InstanceId, Shard};
-use zajil_model::instance::{
-    DesiredSession, FormerRoutes, Instance, PhoneLink, SealedSecrets, TransportKind,
-};
+use zajil_model::instance::{DesiredSession, FormerRoutes, Instance, SealedSecrets, TransportKind};
 use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
@@ -43,7 +41,8 @@ pub const INSTANCES: TypedTable<AccountId, InstanceId, Instance> = TypedTable::n
     Kept::Until("the account deletes the instance"),
     Personal::No,
 );
-/// Without secrets and pairing. Events in Meta's format still need the ids of the number.
+/// Without secrets. Events in Meta's format still need the ids of the number, and the next pairing
+/// of its phone needs to know that the phone was in use.
 pub const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
     Table::Instances,
     "deleted instance",
@@ -431,7 +430,6 @@ impl Directory {
             writes.extend(self.delete_routes(instance));
             writes.push(DELETED.row(account, id).put(&Instance {
                 secrets: SealedSecrets::default(),
-                link: PhoneLink::default(),
                 former_routes: FormerRoutes::default(),
                 ..instance.clone()
             }));
@@ -452,6 +450,14 @@ impl Directory {
     ) -> Result<Option<Arc<Instance>>, StoreError> {
         let row = DELETED.row(account, id);
         Ok(row.get_if_intact(self.store()).await?.map(Arc::new))
+    }
+
+    /// Returns the present and the deleted instances of an account.
+    #[boxed]
+    pub async fn instances_ever(&self, account: AccountId) -> Result<Vec<Instance>, StoreError> {
+        let mut all = stored_instances(self.store(), account).await?;
+        all.extend(DELETED.scan(account).all(self.store()).await?);
+        Ok(all)
     }
 
     /// Locks an instance. Hold the lock from the read of its settings until they are applied.

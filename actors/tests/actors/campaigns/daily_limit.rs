@@ -130,7 +130,9 @@ async fn draft_is_warned_of_places_that_other_batches_take() {
     };
     let warning = async |start_at, rows| {
         let draft = create(start_at).await;
-        batches.used_daily_limit(&draft, Some(rows)).await.unwrap()
+        let all = batches.used_daily_limit(&draft, Some(rows)).await.unwrap();
+        all.into_iter()
+            .find(|one| one.code() == problem::code::DAILY_LIMIT_USED)
     };
     assert_eq!(warning(None, 300).await, None);
 
@@ -152,4 +154,22 @@ async fn draft_is_warned_of_places_that_other_batches_take() {
 
     let planned = problem::daily_limit_used(240, 250);
     assert_eq!(warning(later, 51).await, Some(planned));
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_is_warned_that_it_leaves_nothing_for_codes() {
+    let mut world = limited_to_250().await;
+    let warning = problem::daily_limit_unreserved().for_instance(&world.instance.name);
+    for (percent, rows, is_warned) in [(0, 249, false), (0, 250, true), (10, 300, false)] {
+        world
+            .change(move |instance| instance.pace.singles_percent = percent)
+            .await;
+        let batches = world.engine.batches();
+        let draft = batches.create(world.account, world.offer_batch()).await;
+        let draft = draft.unwrap().record;
+
+        let warnings = batches.used_daily_limit(&draft, Some(rows)).await.unwrap();
+
+        assert_eq!(warnings.contains(&warning), is_warned, "{rows}");
+    }
 }

@@ -158,13 +158,19 @@ async fn setting_lets_marketing_go_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn number_without_any_callback_is_only_warned() {
+async fn marketing_of_a_new_number_waits_for_its_first_callback() {
     let world = like_meta().await;
     world.whatsapp.set_callback_need(CallbackNeed::Required);
     world.run_unreported().await;
 
-    assert!(world.sent_within(30).await >= 29);
+    assert_eq!(world.sent_within(30).await, 0);
+    assert_eq!(world.sent_within(120).await, 2);
     assert_eq!(world.faults().await, [FaultCause::NoCallbacks]);
+
+    world.report_last().await;
+
+    assert!(world.sent_within(30).await >= 29);
+    assert_eq!(world.faults().await, []);
 }
 
 #[tokio::test(start_paused = true)]

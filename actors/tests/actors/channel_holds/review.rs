@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use zajil_model::fault::CallbackNeed;
 use zajil_model::hold::review::{Health, NextStep};
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::MessageId;
@@ -285,4 +286,29 @@ async fn trial_within_a_window_says_nothing_about_first_contacts() {
     held.check().await;
 
     assert_eq!(held.attempts_after(300).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn idle_number_is_reviewed_after_a_restart() {
+    let world = with_health(Some(Health::Blocked)).await;
+    world.whatsapp.set_callback_need(CallbackNeed::Expected);
+    let mut held = Held::new(world, HoldScope::Account).await;
+    let instances = held.world.engine.instances();
+    instances.purge(&held.world.instance).await.unwrap();
+    seconds(10).await;
+    held.world.engine.drain(Duration::from_secs(5)).await;
+    held.world.crash_and_restart().await;
+    seconds(10).await;
+    let instances = held.world.engine.instances();
+    assert_eq!(instances.running(), 0);
+
+    assert!(instances.check_idle().await.is_ok());
+
+    assert_eq!(held.holds().await.len(), 1);
+    held.world
+        .whatsapp
+        .files
+        .set_health(Some(Health::Available));
+    seconds(HOUR).await;
+    assert_eq!((held.holds().await, instances.running()), (vec![], 0));
 }

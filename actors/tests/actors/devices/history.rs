@@ -1,18 +1,19 @@
 //! Texts that come late, and pairings of an instance that does not know its earlier phone.
 
 use tokio::time::sleep;
+use zajil_actors::directory::NewInstance;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::inbound;
 use zajil_model::address::Address;
 use zajil_model::inbound::{InboundMessage, Sender};
-use zajil_model::instance::{DesiredSession, PauseCause, PhoneLink};
+use zajil_model::instance::{DesiredSession, PauseCause, PhoneLink, TransportSettings};
 use zajil_model::message::Purpose;
 use zajil_storage::RowWrite;
 use zajil_storage::transfer::last_restore_row_key;
 use zajil_transport::TransportEvent;
 
 use super::{PAIRING, Phone, is_sending, pair_awaiting_history, paired};
-use crate::support::{World, ports};
+use crate::support::{World, per_second, ports, simulated};
 
 const SARA: &str = "+966551234567";
 
@@ -180,5 +181,32 @@ async fn logout_of_version_0_3_needs_confirmation_and_history() {
         world.change(|instance| instance.set_paused(false)).await;
         assert_eq!(world.instance.link.pause_cause, cause);
         assert_eq!(is_sending(&world).await, cause.is_none());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_instance_reads_the_history_of_a_phone_that_was_in_use() {
+    for is_same_phone in [true, false] {
+        let (mut world, phone, _) = paired().await;
+        let (old, instances) = (world.instance.clone(), world.engine.instances());
+        let same = phone.device().phone().filter(|_| is_same_phone);
+        let number = same.or(sara().phone()).unwrap().to_string();
+        instances.unlink(&old).await.unwrap();
+        let deleted = instances.delete_instance(old.account, old.id);
+        deleted.await.unwrap();
+        let new = NewInstance {
+            settings: TransportSettings::default().with("pairing", number.as_str()),
+            ..simulated("shop", per_second(100.0))
+        };
+        let created = instances.create_instance(old.account, new).await;
+        world.instance = created.unwrap().instance;
+
+        pair_awaiting_history(&world, &phone).await;
+
+        let first = if is_same_phone { &old } else { &world.instance };
+        assert_eq!(phone.device().history_since().await, Ok(first.created_at));
+        assert_eq!(is_sending(&world).await, !is_same_phone);
+        phone.device().set_awaits_history(false).await.unwrap();
+        assert!(is_sending(&world).await);
     }
 }

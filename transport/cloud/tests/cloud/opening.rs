@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::HoldScope;
+use zajil_model::hold::review::REVIEW_INTERVAL;
 use zajil_model::id::AccountId;
 use zajil_transport::{Quality, SessionEvent, TransportEvent, TransportFactory};
 
@@ -102,7 +103,7 @@ async fn reported_change_triggers_another_read() {
 }
 
 #[tokio::test]
-async fn invalid_token_is_reported_before_the_first_message() {
+async fn invalid_token_keeps_its_hold_without_any_message() {
     let server = Server::start().await;
     let client = TestClient::new(&server.url);
     let (_transport, mut events) = client.open(NUMBER).await;
@@ -114,6 +115,17 @@ async fn invalid_token_is_reported_before_the_first_message() {
         panic!("no restriction");
     };
     assert_eq!((hold.scope, hold.failure.code), (HoldScope::Instance, 190));
+
+    client.clock.advance(REVIEW_INTERVAL);
+    tokio::time::pause();
+    tokio::time::advance(REVIEW_INTERVAL).await;
+    tokio::time::resume();
+
+    server.read().await.answer(401, expired);
+    let TransportEvent::Session(SessionEvent::Restricted(renewed)) = events.next().await else {
+        panic!("no renewal");
+    };
+    assert_eq!(renewed.until, hold.until + REVIEW_INTERVAL);
 }
 
 #[tokio::test]

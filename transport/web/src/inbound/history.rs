@@ -33,9 +33,11 @@ impl Inbox {
         chats: &[wa::Conversation],
     ) -> Result<()> {
         let (store, device) = (&self.store, &self.store.device);
+        let since = device.history_since().await;
+        let since = since.map_err(|error| store.fail(error))?;
         for chat in chats {
             store.note_past_timer(chat).await?;
-            let mut messages = written_since(chat, device.history_since());
+            let mut messages = written_since(chat, since);
             let Some(writer) = person_of(chat, own).filter(|_| !messages.is_empty()) else {
                 continue;
             };

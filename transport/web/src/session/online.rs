@@ -23,6 +23,10 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The phone also uses up the quota of new chats, and the server does not always announce that.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
 
+/// How often a connection that lasts shows the account as online, so that several attempts fit into
+/// the 30 days that [`withdraw_presence`] explains.
+const PRESENCE_INTERVAL: Duration = Duration::from_secs(7 * 86_400);
+
 /// After the event of a new name, the library announces "online" from another task.
 const ANNOUNCEMENT_WAIT: Duration = Duration::from_secs(1);
 
@@ -49,6 +53,7 @@ pub(super) async fn serve(connection: &Arc<Connection>, notices: Notices) {
     };
     tokio::select! {
         () = online => {}
+        () = Box::pin(stay_active(connection)) => {}
         () = read_notices(connection, notices, &has_caught_up) => {}
         _ = inbox.report_links(&own) => {}
     }
@@ -122,9 +127,18 @@ async fn sweep(connection: &Connection) -> whatsapp_rust::anyhow::Result<()> {
     Ok(())
 }
 
+async fn stay_active(connection: &Connection) {
+    loop {
+        sleep(PRESENCE_INTERVAL).await;
+        // Fails only without a name or a connection, and the library announces both when they come.
+        connection.client.presence().set_available().await.ok();
+        withdraw_presence(connection, Duration::ZERO);
+    }
+}
+
 /// The library announces the account as "online", and then the phone shows no notifications.
-/// So the account is online only briefly at each connection. According to users of other clients,
-/// only that counts as activity, without which WhatsApp logs a device out after 30 days.
+/// So the account is online only briefly. According to users of other clients, only that counts as
+/// activity, without which WhatsApp logs a device out after 30 days.
 fn withdraw_presence(connection: &Connection, wait: Duration) {
     let client = connection.client.clone();
     connection.scope.start(async move {

@@ -142,7 +142,7 @@ impl ProtocolStore for Store {
 
     /// Keeps the row: several devices of a recipient may ask for a message at the same time.
     async fn take_sent_message(&self, chat: &str, id: &str) -> Result<Option<Vec<u8>>> {
-        self.sent_message(chat, id).await
+        self.message_to_resend(chat, id).await
     }
 
     /// The table expires by itself.

@@ -50,6 +50,8 @@ zajil_model::listed_enum! {
         Texts = 71,
         /// People whose `SentMessages` and `Excerpts` must not be used.
         Erased = 72,
+        /// The purposes of sent messages, by their ids.
+        Purposes = 73,
     }
 }
 
@@ -105,7 +107,7 @@ impl Table {
             Self::Sessions => (Kept::WithIdentity, Personal::Stays),
             // A row is about a whole group, or about many chats.
             Self::KeyHolders | Self::HistoryParts => (Kept::WithPairing, Personal::Stays),
-            Self::Uploads => (Kept::Briefly, Personal::No),
+            Self::Uploads | Self::Purposes => (Kept::Briefly, Personal::No),
             Self::NumberChecks => (Kept::Briefly, Personal::DeletedByOwnCode),
             // These cannot be found by person. `Texts` become unreadable without their `TextKeys`.
             Self::SentMessages
@@ -163,7 +165,7 @@ mod tests {
     #[test]
     fn stored_kinds_of_tables_stay_the_same() {
         let lasting = (0..=19).map(RowKind::Lasting);
-        let expected = Vec::from_iter(lasting.chain((64..=72).map(RowKind::Expiring)));
+        let expected = Vec::from_iter(lasting.chain((64..=73).map(RowKind::Expiring)));
 
         assert_eq!(Table::ALL.map(Table::kind).to_vec(), expected);
     }

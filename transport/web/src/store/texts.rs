@@ -5,11 +5,14 @@
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use whatsapp_rust::Jid;
 use whatsapp_rust::wacore::store::error::{Result, StoreError};
+use zajil_model::message::Purpose;
 
 use super::people::user_of;
 use super::rows::key;
 use super::{Store, Table};
+use crate::person::Person;
 
 struct TextRow {
     /// Its key in `Texts`. It begins with the person.
@@ -22,6 +25,20 @@ struct TextRow {
 impl Store {
     pub(crate) async fn sent_message(&self, chat: &str, id: &str) -> Result<Option<Vec<u8>>> {
         self.text(&TextRow::sent(chat, id)).await
+    }
+
+    /// Returns a message that a phone could not decrypt, unless its recipient has opted out since.
+    pub(super) async fn message_to_resend(&self, chat: &str, id: &str) -> Result<Option<Vec<u8>>> {
+        // Version 0.5 has stored no purposes. Every opt-out covers marketing.
+        let purpose = self.read(Table::Purposes, id).await?;
+        let purpose = purpose.unwrap_or(Purpose::Marketing);
+        let person = Person::of(&[chat.parse::<Jid>().ok().as_ref()]);
+        let person = self.complete(person).await?.sender();
+        match self.device.has_opted_out(&person, purpose).await {
+            Ok(false) => self.sent_message(chat, id).await,
+            Ok(true) => Ok(None),
+            Err(error) => Err(self.fail(error)),
+        }
     }
 
     pub(super) async fn keep_sent_message(

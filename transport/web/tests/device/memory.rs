@@ -110,8 +110,8 @@ impl Device for Memory {
         Ok(())
     }
 
-    fn history_since(&self) -> Timestamp {
-        Timestamp::from_micros(i64::MAX)
+    async fn history_since(&self) -> Result<Timestamp> {
+        Ok(Timestamp::from_micros(i64::MAX))
     }
 
     async fn store_history(&self, messages: Vec<InboundMessage>) -> Result<()> {

@@ -3,10 +3,10 @@
 use bytes::Bytes;
 use http::Uri;
 use serde::Serialize;
+use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
-use zajil_actors::feed::{FeedCursor, FeedEvent};
 use zajil_actors::webhooks::{EventDetails, EventFormat};
-use zajil_contract::events::{DisabledData, GapData, OptOutData, TestData};
+use zajil_contract::events::{DisabledData, GapData, LiftedOptOutData, OptOutData, TestData};
 use zajil_contract::opt_outs::PossibleOptOutData;
 use zajil_contract::route::INTEGRATION;
 use zajil_contract::time::ApiTime;
@@ -96,6 +96,18 @@ impl EventFormat for ApiEventFormat {
                     Some(data) => encode(event, data),
                     None => encode(event, UnstoredInbound::from(*message)),
                 },
+                AccountEvent::OptOutLifted {
+                    recipient,
+                    scope,
+                    remaining,
+                } => {
+                    let recipient = Some(recipient).filter(|_| !event.is_erased);
+                    let data = LiftedOptOutData {
+                        ended: OptOutData::new(recipient, *scope),
+                        remaining_scope: remaining.map(Into::into),
+                    };
+                    encode(event, data)
+                }
                 AccountEvent::OptedOut { recipient, scope } => encode(
                     event,
                     OptOutData::new(Some(recipient).filter(|_| !event.is_erased), *scope),
@@ -123,7 +135,7 @@ impl EventFormat for ApiEventFormat {
         match example::details(kind, now) {
             Some(event) => self.body(&EventDetails { format, ..event }),
             None if format == WebhookFormat::Meta => graph::webhook::test_body(),
-            None => to_json(kind, now, FeedCursor::default(), TestData::default()),
+            None => to_json(kind, now, None, TestData::default()),
         }
     }
 
@@ -147,17 +159,20 @@ impl EventFormat for ApiEventFormat {
 }
 
 fn encode<T: Serialize>(event: &EventDetails, data: T) -> Bytes {
-    to_json(event.kind, event.event.at(), event.cursor, data)
+    let cursor = event.cursor.for_client(event.last_fork);
+    to_json(event.kind, event.event.at(), cursor, data)
 }
 
-fn to_json<T: Serialize>(kind: EventKind, at: Timestamp, cursor: FeedCursor, about: T) -> Bytes {
+fn to_json<T: Serialize>(
+    kind: EventKind,
+    at: Timestamp,
+    cursor: Option<String>,
+    about: T,
+) -> Bytes {
     let body = EventBody {
         r#type: kind.label(),
         timestamp: ApiTime(at),
-        data: EventData {
-            about,
-            cursor: cursor.text(),
-        },
+        data: EventData { about, cursor },
     };
     let mut json = Vec::with_capacity(USUAL_BYTES);
     // Serialization fails only for maps whose keys are not strings. No event contains such a map.

@@ -11,7 +11,9 @@ use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::{BodyExt, Either, Full, StreamBody};
 use hyper::body::Frame;
 use tokio::time::{Instant, timeout_at};
+use tokio_rustls::rustls::RootCertStore;
 
+use crate::authorities::authorities;
 use crate::connect::{Connection, Connector};
 use crate::download::Download;
 use crate::error::{EgressError, TlsError};
@@ -50,7 +52,16 @@ impl Egress {
     /// # Errors
     /// TLS cannot be set up.
     pub fn new(config: EgressConfig, resolver: Arc<dyn Resolver>) -> Result<Self, TlsError> {
-        let connector = Connector::new(HostCheck::new(config, resolver))?;
+        Self::trusting(authorities(None).map_err(TlsError)?, config, resolver)
+    }
+
+    /// Like [`Self::new`], with these certificate authorities instead of the public ones.
+    pub fn trusting(
+        roots: RootCertStore,
+        config: EgressConfig,
+        resolver: Arc<dyn Resolver>,
+    ) -> Result<Self, TlsError> {
+        let connector = Connector::new(HostCheck::new(config, resolver), roots)?;
         Ok(Self(Arc::new(Pool::new(connector))))
     }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Uri;
-use hyper_rustls::ConfigBuilderExt;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -13,7 +12,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
-use tokio_rustls::rustls::{self, ClientConfig};
+use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 
 use crate::error::{EgressError, TlsError};
 use crate::host_check::HostCheck;
@@ -42,11 +41,11 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    pub(crate) fn new(hosts: HostCheck) -> Result<Self, TlsError> {
+    pub(crate) fn new(hosts: HostCheck, roots: RootCertStore) -> Result<Self, TlsError> {
         let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(|error| TlsError(error.to_string()))?
-            .with_webpki_roots()
+            .with_root_certificates(roots)
             .with_no_client_auth();
         let tls = Arc::new(tls);
         Ok(Self { hosts, tls })

@@ -6,6 +6,7 @@
 //! followed, but returned like other responses. Proxy settings of the environment are ignored,
 //! because a proxy would resolve the host again.
 
+mod authorities;
 mod client;
 mod connect;
 mod download;
@@ -18,6 +19,7 @@ mod public_addresses;
 mod resolver;
 mod target;
 
+pub use authorities::authorities;
 pub use client::{Egress, Limits, PostResponse};
 pub use connect::Connection;
 pub use download::Download;

@@ -69,6 +69,8 @@ pub struct Config {
     pub webhook_networks: Vec<AddressRange>,
     /// Maximum number of concurrent posts to one webhook.
     pub webhook_concurrency: usize,
+    /// File with private certificate authorities of webhooks.
+    pub webhook_tls_ca: Option<PathBuf>,
     /// Maximum size of the files of an account together, in bytes.
     pub media_quota: u64,
     pub log: LogConfig,
@@ -127,6 +129,7 @@ impl Config {
                 url: layers.optional("web.url"),
             },
             webhook_networks: networks(layers, "webhooks.allow_networks"),
+            webhook_tls_ca: layers.optional("webhooks.tls_ca").map(PathBuf::from),
             webhook_concurrency: count(layers, "webhooks.max_concurrency"),
             media_quota: size(layers, "media.account_quota"),
             log: LogConfig {

@@ -51,10 +51,11 @@ pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
     if let Some(at) = new.start_at {
         check_due("start_at", at, new.ttl_or_default(), now)?;
     }
+    check_not_past(new.start_at, now)?;
     check_end(new.rules.end_at, new.start_at, now)
 }
 
-/// Refuses a start that would send stored rows at once, although a time was meant.
+/// Refuses a start that would send at once, although a time was meant.
 pub(super) fn check_not_past(
     start_at: Option<Timestamp>,
     now: Timestamp,
@@ -100,6 +101,7 @@ impl NewBatch {
             name: self.name,
             text: self.text,
             start_at: self.start_at,
+            missed_start: None,
             deadline: self.deadline,
             duplicates: self.duplicates,
             on_ambiguous: self.on_ambiguous,

@@ -62,8 +62,8 @@ impl Batches {
         let prominence = |record: &BatchRecord| {
             Prominence::of(
                 record.life.state,
-                record.start_at.is_some() || record.has_refused_start(),
-                record.pause_cause.is_some(),
+                record.start_at.is_some(),
+                record.pause_cause.is_some() || record.has_refused_start(),
             )
         };
         let mut records = self.unfinished(account).await?;
@@ -83,6 +83,23 @@ impl Batches {
         let mut records = self.unfinished(account).await?;
         records.retain(|record| record.senders.iter().any(|sender| sender.instance == id));
         Ok(records)
+    }
+
+    /// Returns a batch whose recipients still depend on the members of a group.
+    #[boxed]
+    pub async fn using_group(
+        &self,
+        account: AccountId,
+        group: i64,
+    ) -> Result<Option<BatchId>, StoreError> {
+        let uses = |record: &BatchRecord| {
+            let named = [record.checked_audience(), record.checked_exclusions()];
+            !record.life.state.is_ended()
+                && (record.is_checked() || record.life.takes_rows())
+                && named.iter().any(|people| people.groups.contains(&group))
+        };
+        let records = self.unfinished(account).await?;
+        Ok(records.into_iter().find(uses).map(|record| record.id))
     }
 
     #[boxed]

@@ -169,6 +169,10 @@ pub struct BatchRecord {
     /// Time of the automatic start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_at: Option<Timestamp>,
+    /// A start time that has passed while the batch was incomplete. If version 0.5 drops it, the
+    /// event is only repeated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_start: Option<Timestamp>,
     /// Target completion time. Only warnings depend on it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Timestamp>,
@@ -283,6 +287,9 @@ pub struct Progress {
     /// Rows whose recipient the batch excludes.
     #[serde(default)]
     pub excluded: u64,
+    /// Whether one of those came from a list. Stored from format 6 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_excluded_list: bool,
     /// Rows whose recipient occurred in an earlier row.
     pub duplicates: u64,
     /// Rows whose recipient opted out.

@@ -115,7 +115,8 @@ impl BatchReports {
         let state = record.life.state;
         let is_start = before.life.state == BatchState::Draft && state == BatchState::Running;
         let is_refused = (before.life.is_counting() && record.life.refused_start().is_some())
-            || (record.is_refused_by_edit() && !before.is_refused_by_edit());
+            || (record.is_refused_by_edit() && !before.is_refused_by_edit())
+            || (record.has_missed_start() && !before.has_missed_start());
         (state != before.life.state || is_refused).then(|| self.event(record, is_start, total))
     }
 
@@ -148,6 +149,7 @@ impl BatchReports {
             pause: record.pause_cause,
             refused_start: record.life.refused_start(),
             is_refused_by_edit: record.is_refused_by_edit(),
+            has_missed_start: record.has_missed_start(),
             replaced_by: record.replaced_by(),
         }))
     }

@@ -1,13 +1,19 @@
 //! Starts a draft, by hand or at its time, or has its people counted first.
 
+use std::time::Duration;
+
 use zajil_model::batch::auto_pause::PauseCause;
-use zajil_model::batch::check::{Checked, TooManyPeople};
+use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 
 use super::create::check_end;
 use super::{BatchError, BatchRecord, Progress, retry};
+
+/// How long a copy may delay a scheduled start before that is reported. A copy that is still under
+/// way mostly ends within this time.
+const COPY_PATIENCE: Duration = Duration::from_mins(2);
 
 impl BatchRecord {
     /// Says why the last start was refused, or why every start would be.
@@ -16,7 +22,20 @@ impl BatchRecord {
         let edited = self
             .why_template_stops()
             .filter(|_| self.is_refused_by_edit());
-        self.check_not_replaced().err().or(edited).or(refused)
+        let missed = self
+            .check_complete()
+            .err()
+            .filter(|_| self.has_missed_start());
+        self.check_not_replaced()
+            .err()
+            .or(missed.map(Problem::from))
+            .or(edited)
+            .or(refused)
+    }
+
+    /// Whether the batch is overdue, and starts as soon as its rows are copied.
+    pub(super) fn has_missed_start(&self) -> bool {
+        self.is_incomplete() && self.start_at.is_some() && self.missed_start == self.start_at
     }
 
     /// `after` is the number of commands that the draft had when the start was issued.
@@ -38,6 +57,7 @@ impl BatchRecord {
             return Ok(self.refuse_start_for_edit(max_people, now));
         }
         if !self.must_count(max_people, progress) {
+            self.keep_limit(max_people);
             return Ok(self.life.command_after(after, BatchCommand::Start, now)?);
         }
         let effect = self.life.begin_counting(max_people);
@@ -56,8 +76,16 @@ impl BatchRecord {
         now: Timestamp,
     ) -> Result<CommandEffect, BatchError> {
         // Another node may have moved the start.
-        if self.is_incomplete() || self.start_at.is_none_or(|at| at > now) {
+        let Some(at) = self.start_at.filter(|at| *at <= now) else {
             return Ok(CommandEffect::Unchanged);
+        };
+        if self.is_incomplete() {
+            if self.has_missed_start() || now < at + COPY_PATIENCE {
+                return Ok(CommandEffect::Unchanged);
+            }
+            self.missed_start = Some(at);
+            self.life.revision += 1;
+            return Ok(CommandEffect::Changed);
         }
         let max_people = self.rules.max_people;
         let is_draft = self.life.state == BatchState::Draft;
@@ -94,6 +122,7 @@ impl BatchRecord {
         checked: Checked,
         now: Timestamp,
     ) -> Result<CommandEffect, BatchError> {
+        let limit = self.upload_limit();
         match self.life.on_checked(checked, now) {
             CommandEffect::Unchanged => return Ok(CommandEffect::Unchanged),
             _ if checked.refusal.is_some() => self.drop_due_start(now),
@@ -104,9 +133,26 @@ impl BatchRecord {
                 };
                 self.pause_for(cause, now)?;
             }
-            CommandEffect::Changed => {}
+            CommandEffect::Changed => self.keep_limit(limit),
         }
         Ok(CommandEffect::Changed)
+    }
+
+    /// Returns the number of rows up to which a client may fill the batch. A draft takes any number,
+    /// because its start counts them.
+    pub(super) const fn upload_limit(&self) -> Option<u64> {
+        match (self.life.counted_start, self.life.state) {
+            (Some(CountedStart::Counting { max_people }), _) => max_people,
+            (_, BatchState::Draft) => None,
+            _ => self.rules.max_people,
+        }
+    }
+
+    /// Keeps the limit of a start for the rows that may follow it.
+    const fn keep_limit(&mut self, max_people: Option<u64>) {
+        if self.life.takes_rows() {
+            self.rules.max_people = max_people;
+        }
     }
 
     /// Without new members, a check can only lower the number of people. So a batch whose rows are

@@ -4,7 +4,7 @@
 //! from the logs of the shards that the account uses, and cursors are positions in these logs. So
 //! no clock decides what a reader gets.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::context::NodeContext;
@@ -18,6 +18,7 @@ use events::{AccountEvent, EventCursor};
 mod cursor;
 pub mod earlier;
 pub mod events;
+pub mod forks;
 pub mod new_shard;
 mod owned_shards;
 pub mod owners;
@@ -38,6 +39,7 @@ struct FeedInner {
     node: Arc<NodeContext>,
     shards: shards::AccountShards,
     quiet: quiet::QuietFeeds,
+    forks: OnceLock<Vec<forks::Fork>>,
     watches: watches::Watches,
     unsent: unsent::UnsentEvents,
 }
@@ -49,6 +51,7 @@ impl Feed {
             unsent: unsent::UnsentEvents::new(&node.duties),
             node,
             quiet: quiet::QuietFeeds::new(),
+            forks: OnceLock::new(),
             watches: watches::Watches::default(),
         }))
     }
@@ -62,6 +65,7 @@ zajil_model::listed_enum! {
         Status,
         Received,
         OptedOut,
+        OptOutLifted,
         PossiblyOptedOut,
         Instance,
         Warning,
@@ -78,6 +82,7 @@ impl FeedType {
         match event {
             AccountEvent::Received { .. } => Self::Received,
             AccountEvent::OptedOut { .. } => Self::OptedOut,
+            AccountEvent::OptOutLifted { .. } => Self::OptOutLifted,
             AccountEvent::PossiblyOptedOut { .. } => Self::PossiblyOptedOut,
             AccountEvent::Instance {
                 event: events::InstanceEvent::Warned(_),

@@ -180,7 +180,8 @@ impl ChannelTemplates {
                 .set_moved_to_marketing(instance.id, &moved)
                 .await?;
         }
-        let news = changes.news(name.is_none().then_some(stored.len()));
+        let mut news = changes.news(name.is_none().then_some(stored.len()));
+        news.retain(|news| is_upgraded || !news.is_deleted);
         let written = async {
             Box::pin(self.report_news(instance, news)).await?;
             Ok(directory

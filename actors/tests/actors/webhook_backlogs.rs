@@ -36,7 +36,6 @@ impl Setup {
             EventKind::MessageDelivered,
             EventKind::MessageRead,
             EventKind::InstanceConnected,
-            EventKind::EndpointGap,
         ];
         let endpoint = SimulatedReceiver::register(&world, &kinds, events_per_post).await;
         Self {

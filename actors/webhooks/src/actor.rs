@@ -16,6 +16,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryQueue, FeedPart, QueuedEvent, Recall};
 use zajil_storage::StoreError;
 
+use super::awaited_sent::AwaitedSent;
 use super::context::EndpointContext;
 use super::current_progress::CurrentProgress;
 use super::delivery_log;
@@ -25,7 +26,7 @@ use super::fresh_bodies::FreshBodies;
 use super::gap::ReportedGap;
 use super::kind::EndpointFigures;
 use super::metrics::EndpointGauges;
-use super::new_events::NewEvents;
+use super::new_events::{KnownStatus, NewEvents};
 use super::parked::{ParkingWork, RecalledBlocks};
 use super::post_slots::OwnSlots;
 use super::progress::{EndpointProgress, FailedAttempt};
@@ -47,8 +48,8 @@ pub(super) enum EndpointMsg {
         part: FeedPart,
         was_quiet: bool,
     },
-    /// The next page of the change feed.
-    Read(NextRead, Result<NewEvents, StoreError>),
+    /// The next page of the change feed, and the awaited statuses whose bodies have arrived.
+    Read(NextRead, Result<NewEvents, StoreError>, Vec<KnownStatus>),
     /// Results of posts wait in [`EndpointWork::attempts`].
     Attempted,
     Saved(Result<(), StoreError>),
@@ -92,6 +93,7 @@ pub(super) struct EndpointState {
     /// Cancels all tasks, at the latest when the actor ends.
     pub(super) stop: CancellationToken,
     pub(super) reader: FeedReader,
+    pub(super) awaited: AwaitedSent,
     pub(super) bodies: FreshBodies,
     pub(super) resending: Option<Resending>,
     /// The last failed attempt. Cleared by a successful attempt when no event waits to be posted
@@ -145,6 +147,7 @@ impl Actor for EndpointActor {
         let mut state = EndpointState {
             queue: DeliveryQueue::restored(progress.deliveries, limits, node.clock.now()),
             reader,
+            awaited: AwaitedSent::default(),
             bodies: FreshBodies::default(),
             resending: progress.resend.map(Resending::new),
             last_failure: progress.last_failure,
@@ -178,9 +181,16 @@ impl Actor for EndpointActor {
 impl EndpointState {
     fn on_message(&mut self, message: EndpointMsg) {
         match message {
-            EndpointMsg::Tick => {}
+            EndpointMsg::Tick => {
+                if self
+                    .awaited
+                    .is_look_due(self.work.context.node.clock.mono())
+                {
+                    self.reader.read_again(FeedPart::Statuses);
+                }
+            }
             EndpointMsg::Woken { part, was_quiet } => self.reader.end_wait(part, was_quiet),
-            EndpointMsg::Read(read, page) => self.on_read(&read, page),
+            EndpointMsg::Read(read, page, arrived) => self.on_read(&read, page, arrived),
             EndpointMsg::Attempted => self.take_attempts(),
             EndpointMsg::Saved(saved) => self.on_saved(saved),
             EndpointMsg::Recalled(recall, blocks) => self.on_recalled(recall, blocks),

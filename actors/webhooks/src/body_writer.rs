@@ -1,19 +1,17 @@
-//! Writes [Meta's bodies of statuses](status_bodies) in groups, and wakes the posts that wait for
-//! them.
+//! Writes [Meta's bodies of statuses](status_bodies) in groups.
 //!
 //! A callback stores its status only after its body. So whoever reads the event finds the body.
 
 use std::sync::Arc;
 
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until};
 use zajil_actors_records::inbound::changes::{ChangeKey, StoredChange};
 use zajil_actors_records::inbound::status_bodies;
 use zajil_actors_runtime::EngineError;
-use zajil_actors_runtime::cache::Cache;
 use zajil_actors_runtime::group_queues::{GroupQueues, Grouped, Groups, Queue, Request};
 use zajil_actors_runtime::rows::read_all;
-use zajil_model::id::{MessageId, Shard};
+use zajil_model::id::Shard;
 use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError, WRITE_INTERVAL};
 
@@ -28,33 +26,12 @@ const MAX_WAITING: usize = 10_000;
 /// every five rows. So a group is divided into concurrent writes of this many rows.
 const ROWS_PER_WRITE: usize = 100;
 
-/// Number of messages whose posts can be woken: all posts in flight of ten busy endpoints, twice
-/// over. Any other post finds its body when it looks again.
-const MAX_AWAITED: usize = 10_240;
-
 /// The bodies of one callback.
-type NewBodies = Request<Vec<(MessageId, RowWrite)>, ()>;
+type NewBodies = Request<Vec<RowWrite>, ()>;
 
-pub(super) struct BodyWriter {
-    /// One for the whole node if its store has one log. Otherwise one for each shard, so that a slow
-    /// request delays no other shard.
-    queues: Arc<GroupQueues<Option<Shard>, NewBodies>>,
-    awaited: Cache<MessageId, Arc<Notify>>,
-}
-
-impl BodyWriter {
-    pub(super) fn new() -> Self {
-        Self {
-            queues: Arc::default(),
-            awaited: Cache::new(MAX_AWAITED),
-        }
-    }
-
-    /// Returns what notifies its waiters whenever this node has stored a body for a message.
-    pub(super) fn arrivals(&self, message: MessageId) -> Arc<Notify> {
-        self.awaited.get_or_insert(message, Arc::default)
-    }
-}
+/// One queue for the whole node if its store has one log. Otherwise one for each shard, so that a
+/// slow request delays no other shard.
+pub(super) type BodyQueues = GroupQueues<Option<Shard>, NewBodies>;
 
 impl Webhooks {
     /// Returns when the bodies are durable. `shard` is that of their instance.
@@ -64,7 +41,7 @@ impl Webhooks {
         bodies: Vec<(ChangeKey, StoredChange)>,
     ) -> Result<(), EngineError> {
         let (context, (reply, stored)) = (&self.0.context, oneshot::channel());
-        let put = |(key, body): (ChangeKey, _)| (key.0, status_bodies::put(key, &body));
+        let put = |(key, body)| status_bodies::put(key, &body);
         let bodies = NewBodies {
             size: bodies.len(),
             request: bodies.into_iter().map(put).collect(),
@@ -82,7 +59,7 @@ impl Webhooks {
             context.node.tasks.spawn(work);
         };
         let key = (!context.node.store.has_one_log()).then_some(shard);
-        context.body_writer.queues.add(key, add, start)?;
+        context.body_queues.add(key, add, start)?;
         stored.await.unwrap_or(Err(EngineError::OutcomeUnknown))
     }
 }
@@ -92,23 +69,18 @@ impl EndpointContext {
     async fn write_groups(self: Arc<Self>, mut groups: Groups<Option<Shard>, NewBodies>) {
         while let Some(group) = groups.next_group() {
             let next = Instant::now() + WRITE_INTERVAL;
-            let (mut bodies, mut replies) = ((Vec::new(), Vec::new()), Vec::new());
+            let (mut rows, mut replies) = (Vec::new(), Vec::new());
             for waiting in group {
-                bodies.extend(waiting.request);
+                rows.extend(waiting.request);
                 replies.push(waiting.reply);
             }
-            let (messages, rows): (Vec<MessageId>, _) = bodies;
+            let has_room = rows.len() < NewBodies::GROUP_SIZE;
             let written = self.write_bodies(rows).await.map_err(EngineError::from);
             for reply in replies {
                 // The callback may have run out of time.
                 drop(reply.send(written.clone()));
             }
-            for message in &messages {
-                if let Some(arrivals) = self.body_writer.awaited.get(message) {
-                    arrivals.notify_waiters();
-                }
-            }
-            if messages.len() < NewBodies::GROUP_SIZE {
+            if has_room {
                 sleep_until(next).await;
             }
         }

@@ -20,7 +20,7 @@ use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, EventKind, Web
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use zajil_transport::polling::PollingThreads;
 
-use super::body_writer::BodyWriter;
+use super::body_writer::BodyQueues;
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::new_events::KnownStatus;
 use super::post_slots::PostSlots;
@@ -70,7 +70,7 @@ pub(super) struct EndpointContext {
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,
     pub(super) relay: RelayCache,
-    pub(super) body_writer: BodyWriter,
+    pub(super) body_queues: Arc<BodyQueues>,
     pub(super) metrics: EndpointMetrics,
 }
 
@@ -162,7 +162,9 @@ impl EndpointContext {
         known: Option<KnownStatus>,
         delivered: FeedCursor,
     ) -> Option<EventDetails> {
-        let KnownStatus { message, change } = known?;
+        let KnownStatus {
+            message, change, ..
+        } = known?;
         (format == WebhookFormat::Zajil || change.is_some()).then(|| EventDetails {
             format,
             change,
@@ -191,6 +193,7 @@ impl EndpointContext {
             is_erased: false,
             instance: None,
             cursor: event.cursor(delivered),
+            last_fork: self.feed.last_fork(event.cursor(delivered)),
         };
         if let FeedEvent::Status(_, change) = &event.event {
             details.wa_id = Some(self.node.wa_key.wa_id(change.id));
@@ -227,6 +230,7 @@ impl EndpointContext {
             FeedEvent::Account(
                 cursor,
                 AccountEvent::OptedOut { recipient, .. }
+                | AccountEvent::OptOutLifted { recipient, .. }
                 | AccountEvent::PossiblyOptedOut { recipient, .. },
             ) => {
                 let set = self.queries.opt_outs.suppressions(account).await?;

@@ -38,10 +38,9 @@ impl EndpointState {
             let (work, stop) = (Arc::clone(work), self.posts.clone());
             let (fresh, delivered) = (self.bodies.take(&delivery.events), self.queue.cursor());
             // A post that has to read its bodies first stays with the workers, like other reads.
-            // But nearly every `sent` in Meta's format has to, and what it reads is in memory.
-            let is_quick = fresh.is_some()
-                || (delivery.is_new && work.awaited_message(&delivery.events).is_some());
-            let thread = polling.thread_for(self.in_flight).filter(|_| is_quick);
+            let thread = polling
+                .thread_for(self.in_flight)
+                .filter(|_| fresh.is_some());
             // Box the task first: each of the futures around it would copy its kilobytes.
             let post = Box::pin(async move {
                 let result = {

@@ -20,7 +20,7 @@ mod tests;
 
 /// Minimum time between two reads for statuses. With a shorter time, fewer statuses would share the
 /// work of a read.
-const STATUS_INTERVAL: Duration = Duration::from_millis(400);
+pub(super) const STATUS_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Minimum time between two reads for replies and other events. A single reply does not wait, and a
 /// flood causes at most 200 reads a second.
@@ -127,6 +127,12 @@ impl FeedReader {
                 part.read_until = now;
             }
         }
+    }
+
+    /// Makes a part due for a read, although it may have no new event.
+    pub(super) const fn read_again(&mut self, part: FeedPart) {
+        let reader = &mut self.parts[part as usize];
+        reader.is_due |= !reader.is_reading;
     }
 
     /// Whether there may be many unread events, because the last page was full or is missing.

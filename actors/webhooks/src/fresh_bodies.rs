@@ -14,10 +14,12 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::Cursor;
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
-use super::sent_patience::SENT_PATIENCE;
 
 /// Time for which a body counts as current. Events wait less for a receiver that keeps up.
 const MAX_AGE: Duration = Duration::from_secs(1);
+
+/// Meta's own body never changes, so it is kept through a short backlog.
+const MAX_RELAYED_AGE: Duration = Duration::from_secs(10);
 
 /// By the position of the event, and so the oldest first. Has no more entries than the queue.
 #[derive(Default)]
@@ -34,8 +36,7 @@ pub(super) struct FreshBody {
 impl FreshBodies {
     pub(super) fn add(&mut self, details: &EventDetails, format: &dyn EventFormat, now: Mono) {
         if let (FeedEvent::Status(cursor, _), Some(record)) = (&details.event, &details.message) {
-            // Meta's own body never changes, and may be queued behind a `sent` that waits for one.
-            let max_age = details.change.as_ref().map_or(MAX_AGE, |_| SENT_PATIENCE);
+            let max_age = details.change.as_ref().map_or(MAX_AGE, |_| MAX_RELAYED_AGE);
             let body = FreshBody {
                 body: format.body(details),
                 recipient: record.message().recipient.clone(),

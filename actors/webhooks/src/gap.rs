@@ -48,7 +48,6 @@ impl EndpointState {
             event: FeedEvent::Account(cursor, AccountEvent::EndpointGap(last.gap)),
             instance: None,
         };
-        let is_wanted = self.work.record.wants(&event);
-        last.is_queued = !is_wanted || self.queue.resend(QueuedEvent { chat: None, event }, now);
+        last.is_queued = self.queue.resend(QueuedEvent { chat: None, event }, now);
     }
 }

@@ -29,7 +29,6 @@ use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
 use crate::metrics::EndpointMetrics;
-use body_writer::BodyWriter;
 use context::EndpointContext;
 use kind::EndpointKind;
 use post_slots::PostSlots;
@@ -37,6 +36,7 @@ use relay::RelayCache;
 use shards::DueShards;
 
 mod actor;
+mod awaited_sent;
 mod backlog;
 mod body_writer;
 mod challenge;
@@ -68,7 +68,6 @@ mod relay;
 pub mod resend;
 mod resend_job;
 mod saver;
-mod sent_patience;
 mod shards;
 mod test_event;
 #[cfg(test)]
@@ -126,7 +125,7 @@ impl Webhooks {
         let tasks = node.tasks.clone();
         let context = Arc::new(EndpointContext {
             relay: RelayCache::new(&node),
-            body_writer: BodyWriter::new(),
+            body_queues: Arc::default(),
             node,
             queries,
             channels: directory.channels().clone(),

@@ -9,7 +9,7 @@ use zajil_actors_records::inbound::changes::{self, StoredChange};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{EventKind, QueuedEvent};
+use zajil_model::webhook::{EventKind, QueuedEvent, WebhookFormat};
 use zajil_storage::{MessageRecord, StoreError};
 
 use super::context::{EndpointContext, or_missing};
@@ -42,6 +42,8 @@ pub(super) struct KnownStatus {
     pub(super) message: MessageRecord,
     /// Meta's own body, if the endpoint has Meta's format.
     pub(super) change: Option<StoredChange>,
+    /// Whether that body is probably on its way.
+    pub(super) expects_change: bool,
 }
 
 impl EndpointContext {
@@ -82,12 +84,22 @@ impl EndpointContext {
         let page = self.feed.follow(request).await?;
         let total = page.events.len();
         let oldest = page.events.iter().map(FeedEvent::at).min();
-        let select = |event: FeedEvent| {
-            let kind = selected_kind(record, &event).filter(|_| filter(&event))?;
-            Some((kind, event))
-        };
+        let mut events = Vec::with_capacity(total);
+        for event in page.events {
+            // A refused start is posted under two types, because receivers that were written for
+            // version 0.5 expect it as `batch.progress`. Nodes of that version lack the other type.
+            if matches!(&event, FeedEvent::Account(_, AccountEvent::Batch(report)) if report.is_refused())
+                && record.wants_kind(EventKind::BatchNotStarted, &event)
+                && filter(&event)
+                && self.node.is_upgraded().await
+            {
+                events.push((EventKind::BatchNotStarted, event.clone()));
+            }
+            let kind = selected_kind(record, &event).filter(|_| filter(&event));
+            events.extend(kind.map(|kind| (kind, event)));
+        }
         Ok(NewEvents {
-            events: page.events.into_iter().filter_map(select).collect(),
+            events,
             total,
             oldest,
             after: page.reached,
@@ -128,10 +140,19 @@ impl EndpointContext {
                     }
                     let subject = self.subject_of_status(change.id, message.as_ref()).await?;
                     let change = bodies.take(change);
-                    (
-                        subject,
-                        message.map(|message| KnownStatus { message, change }),
-                    )
+                    let lacks_body = kind == EventKind::MessageSent
+                        && record.format == WebhookFormat::Meta
+                        && change.is_none();
+                    let expects_change = match &message {
+                        Some(message) if lacks_body => self.expects_callback(message).await,
+                        _ => false,
+                    };
+                    let known = message.map(|message| KnownStatus {
+                        message,
+                        change,
+                        expects_change,
+                    });
+                    (subject, known)
                 }
                 FeedEvent::Account(..) => (others.next().unwrap_or_default(), None),
             };
@@ -193,6 +214,7 @@ impl EndpointContext {
                 })
             }
             AccountEvent::OptedOut { recipient, .. }
+            | AccountEvent::OptOutLifted { recipient, .. }
             | AccountEvent::PossiblyOptedOut { recipient, .. } => (None, Some(recipient.clone())),
             AccountEvent::Relayed { change, instance } => {
                 let change = changes::find(&*self.node.store, changes::key(*change, None)).await?;

@@ -176,6 +176,7 @@ mod tests {
             pause: None,
             refused_start: None,
             is_refused_by_edit: false,
+            has_missed_start: false,
             replaced_by: None,
         };
         let finished = AccountEvent::Batch(Box::new(report));

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use tokio::time::{Instant, sleep, sleep_until};
 use zajil_actors_records::feed::{FeedEvent, FeedType};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{EventKind, FeedPart};
+use zajil_model::webhook::FeedPart;
 use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::{EndpointMsg, EndpointState};
 use super::feed_reader::NextRead;
-use super::new_events::NewEvents;
+use super::new_events::{KnownStatus, NewEvents};
 use super::resend_job::{RESEND_PAGE, ResendStep};
 use super::work::READ_RETRY_DELAY;
 
@@ -21,12 +21,20 @@ impl EndpointState {
         let room = FeedPart::ALL.map(|part| self.queue.room(part));
         while let Some(next) = self.reader.begin(room) {
             let work = Arc::clone(&self.work);
+            let awaited = if next.parts.contains(&FeedPart::Statuses) {
+                self.awaited.begin_look(work.context.node.clock.mono())
+            } else {
+                Vec::new()
+            };
             let read = async move {
                 let (context, from) = (&work.context, (next.after, next.types()));
                 let page = context.read_events(&work.record, from, next.limit, |_| true);
-                EndpointMsg::Read(next, page.await)
+                let page = page.await;
+                // After an error, the statuses go on waiting, and a later read looks again.
+                let arrived = context.arrived_bodies(awaited).await.unwrap_or_default();
+                EndpointMsg::Read(next, page, arrived)
             };
-            let failed = move || EndpointMsg::Read(next, Err(StoreError::Closed));
+            let failed = move || EndpointMsg::Read(next, Err(StoreError::Closed), Vec::new());
             self.work.run(&self.stop, read, failed);
         }
         for part in FeedPart::ALL {
@@ -72,25 +80,28 @@ impl EndpointState {
         others.min(statuses)
     }
 
-    pub(super) fn on_read(&mut self, read: &NextRead, page: Result<NewEvents, StoreError>) {
+    pub(super) fn on_read(
+        &mut self,
+        read: &NextRead,
+        page: Result<NewEvents, StoreError>,
+        arrived: Vec<KnownStatus>,
+    ) {
         let now = self.work.context.now();
         let times = read.parts.iter().map(|part| self.reader.read_until(*part));
         let read_until = times.fold(now, Timestamp::min);
         self.reader.end(read, page.as_ref().ok(), now);
         match page {
-            Ok(page) => {
+            Ok(mut page) => {
                 // The feed continues with its oldest event if a position is older.
                 self.report_gap(read_until, now - FEED_RETENTION);
                 let (context, format) = (&self.work.context, &*self.work.ports.format);
                 let (delivered, mono) = (self.queue.cursor(), context.node.clock.mono());
+                if read.parts.contains(&FeedPart::Statuses) {
+                    page.events = self.awaited.pass(arrived, page.events, now, mono);
+                    page.after = self.awaited.limit(page.after);
+                }
                 let mut events = Vec::with_capacity(page.events.len());
                 for (queued, known) in page.events {
-                    if let (EventKind::MessageReceived, Some(person)) =
-                        (queued.event.kind, &queued.chat)
-                    {
-                        let (account, at) = (self.work.record.account, queued.event.event.at());
-                        context.relay.replies.add(account, person, at);
-                    }
                     let details = context.fresh_details(
                         self.work.record.format,
                         &queued.event,

@@ -74,6 +74,8 @@ impl EndpointRecord {
 
     pub(super) fn wants_kind(&self, kind: EventKind, event: &FeedEvent) -> bool {
         match event {
+            // The missed events are those that the endpoint has selected.
+            FeedEvent::Account(_, AccountEvent::EndpointGap(_)) => true,
             FeedEvent::Account(_, AccountEvent::Relayed { .. }) => self.selection.all_changes,
             FeedEvent::Account(_, AccountEvent::Released { .. }) => {
                 self.selection.wants_kind(kind) && self.format == WebhookFormat::Meta

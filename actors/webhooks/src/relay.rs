@@ -1,4 +1,4 @@
-//! Tells callbacks whether the changes of Meta are to be stored, and lets a status wait for one.
+//! Tells callbacks whether the changes of Meta are to be stored, and finds those of statuses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use zajil_actors_records::inbound::changes::{self, ChangeKey, StoredChange};
 use zajil_actors_records::inbound::status_bodies::{self, release_key};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
-use zajil_model::id::AccountId;
+use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
 use zajil_storage::{MessageRecord, StatusChange, StoreError};
@@ -17,8 +17,8 @@ use zajil_tasks::boxed;
 
 use super::context::EndpointContext;
 use super::list::EndpointList;
-use super::sent_patience::LastReplies;
-use super::{EndpointRecord, EventDetails, Webhooks};
+use super::new_events::KnownStatus;
+use super::{EndpointRecord, Webhooks};
 
 /// Enough for 5,000 numbers that each have an account of their own.
 const CACHED_ACCOUNTS: usize = 20_000;
@@ -49,7 +49,6 @@ impl PageBodies {
 
 pub(super) struct RelayCache {
     selections: ReadCache<AccountId, Arc<[Selection]>>,
-    pub(super) replies: LastReplies,
 }
 
 impl RelayCache {
@@ -57,7 +56,6 @@ impl RelayCache {
         let (lifetime, clock, tasks) = (Lifetime::SETTINGS, &node.clock, &node.tasks);
         Self {
             selections: ReadCache::new(CACHED_ACCOUNTS, lifetime, clock, tasks),
-            replies: LastReplies::new(),
         }
     }
 
@@ -89,22 +87,35 @@ impl Webhooks {
 }
 
 impl EndpointContext {
-    /// Whether an event is the status `sent`, and Meta's own body for it is probably on its way.
-    ///
-    /// A message is `sent` as soon as Meta responds to the request, which is before Meta posts that
-    /// status. Every later status has its body first, because the callback stores the body before
-    /// it.
-    pub(super) fn expects_change(&self, event: &EventDetails) -> bool {
-        let (Some(record), Some(instance)) = (&event.message, &event.instance) else {
+    /// Whether Meta's callback for `sent` may still be on its way. Every later status has its body
+    /// first, because the callback stores the body before the status.
+    pub(super) async fn expects_callback(&self, message: &MessageRecord) -> bool {
+        if message.state.status != Status::Sent {
             return false;
-        };
-        let (replies, person) = (&self.relay.replies, &record.message().recipient);
-        event.format == WebhookFormat::Meta
-            && event.kind == EventKind::MessageSent
-            && event.change.is_none()
-            && record.state.status == Status::Sent
-            && self.now() < replies.end_of_wait(instance.account, person, event.event.at())
-            && self.channels.route_of(instance).is_some()
+        }
+        let (account, id) = (message.chunk.account, message.chunk.instance);
+        let instance = self.directory.recent_instance(account, id).await;
+        matches!(instance, Ok(Some(instance)) if self.channels.route_of(&instance).is_some())
+    }
+
+    /// Returns those of the messages for which Meta's body of the status `sent` is stored.
+    pub(super) async fn arrived_bodies(
+        &self,
+        mut ids: Vec<MessageId>,
+    ) -> Result<Vec<KnownStatus>, StoreError> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let key = |id: MessageId| changes::key(id, Some(Status::Sent));
+        let keys = Vec::from_iter(ids.iter().copied().map(key));
+        let mut bodies = status_bodies::find_all(&*self.node.store, keys).await?;
+        ids.retain(|id| bodies.contains_key(&key(*id)));
+        let messages = self.messages(&ids).await?.into_iter().flatten();
+        Ok(Vec::from_iter(messages.map(|message| KnownStatus {
+            change: bodies.remove(&key(message.id())),
+            message,
+            expects_change: false,
+        })))
     }
 
     /// `messages` has an entry for each status among `events`.

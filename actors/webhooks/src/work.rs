@@ -8,36 +8,26 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use ractor::ActorRef;
-use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use zajil_actors_records::feed::{FeedCursor, FeedEvent};
+use zajil_actors_records::feed::FeedCursor;
 use zajil_actors_runtime::retry::retry;
-use zajil_model::id::MessageId;
-use zajil_model::webhook::{Delivery, EventKind, WebhookFormat};
+use zajil_model::webhook::Delivery;
 
 use super::actor::EndpointMsg;
 use super::context::{EndpointContext, EndpointPorts};
 use super::deliveries::Attempt;
-use super::event::{EndpointEvent, EventDetails};
+use super::event::EndpointEvent;
 use super::fresh_bodies::FreshBody;
 use super::post::{PostResult, post};
 use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
-use super::sent_patience::SENT_PATIENCE;
 
 #[cfg(test)]
 mod tests;
 
 /// Delay before another attempt to read events or their data.
 pub(super) const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
-
-/// Interval at which a post looks for the body of `sent` if another node stores it.
-const REMOTE_BODY_INTERVAL: Duration = Duration::from_millis(250);
-
-/// A body that this node stores wakes its post. At this interval, the post notices that the wait is
-/// over for another reason, such as a reply, or a later status that no webhook wants.
-const LOCAL_BODY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct EndpointWork {
     pub(super) context: Arc<EndpointContext>,
@@ -146,65 +136,6 @@ impl EndpointWork {
     /// Returns the body of each event. Only these are kept while waiting for the
     /// receiver: a message would keep its whole chunk in memory.
     async fn read_bodies(&self, events: &[EndpointEvent], delivered: FeedCursor) -> Vec<Bytes> {
-        let details = match self.awaited_message(events) {
-            Some(message) => self.await_sent(message, events, delivered).await,
-            None => self.read_details(events, delivered).await,
-        };
-        details
-            .iter()
-            .map(|details| self.ports.format.body(details))
-            .collect()
-    }
-
-    /// Returns the message of a post that may have to wait for Meta's body of the status `sent`.
-    pub(super) fn awaited_message(&self, events: &[EndpointEvent]) -> Option<MessageId> {
-        let [
-            EndpointEvent {
-                kind: EventKind::MessageSent,
-                event: FeedEvent::Status(_, change),
-                ..
-            },
-        ] = events
-        else {
-            return None;
-        };
-        (self.record.format == WebhookFormat::Meta).then_some(change.id)
-    }
-
-    async fn await_sent(
-        &self,
-        message: MessageId,
-        events: &[EndpointEvent],
-        delivered: FeedCursor,
-    ) -> Vec<EventDetails> {
-        let (context, node) = (&self.context, &self.context.node);
-        // The age of the event limits the wait too, but that clock can be set back.
-        let end = node.clock.mono() + SENT_PATIENCE;
-        let arrivals = context.body_writer.arrivals(message);
-        let mut expects_wake = node.ownership.owns(message.issuing_shard());
-        loop {
-            // Before the read, so that no arrival is missed.
-            let arrival = arrivals.notified();
-            let details = self.read_details(events, delivered).await;
-            if node.clock.mono() >= end || !details.iter().any(|sent| context.expects_change(sent))
-            {
-                return details;
-            }
-            let interval = if expects_wake {
-                LOCAL_BODY_INTERVAL
-            } else {
-                REMOTE_BODY_INTERVAL
-            };
-            // If the body was that of a later status, that status follows without a wake-up.
-            expects_wake &= timeout(interval, arrival).await.is_err();
-        }
-    }
-
-    async fn read_details(
-        &self,
-        events: &[EndpointEvent],
-        delivered: FeedCursor,
-    ) -> Vec<EventDetails> {
         // The endpoint does not cause an error here, so the delivery waits instead of failing.
         let read = || async {
             let details = self.context.details(&self.record, events, delivered).await;
@@ -213,6 +144,10 @@ impl EndpointWork {
             };
             details.inspect_err(warn).ok()
         };
-        retry(READ_RETRY_DELAY, read).await
+        let details = retry(READ_RETRY_DELAY, read).await;
+        details
+            .iter()
+            .map(|details| self.ports.format.body(details))
+            .collect()
     }
 }

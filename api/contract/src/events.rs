@@ -40,7 +40,8 @@ routes! {
                 most 1000",
             types: String = "Comma-separated types of changes: message.status (default), \
                 message.received, instance.status, instance.warned, batch.status, \
-                recipient.opted_out, recipient.possibly_opted_out, template.changed",
+                recipient.opted_out, recipient.possibly_opted_out, template.changed, \
+                recipient.opt_out_lifted",
         ],
         returns: Changes,
         reference: "Messages" [200 = "The changes after the cursor."],
@@ -108,8 +109,8 @@ pub struct BatchData {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(inline)]
     pub pause: Option<PauseData>,
-    /// Why the batch has stayed a draft: it has more people than its start expected, or its
-    /// template was changed.
+    /// Why the batch has stayed a draft: it has more people than its start expected, its
+    /// template was changed, or its rows are not all copied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_refusal: Option<Cause>,
     /// Id of the batch that has taken the place of this draft, which was edited and not given up.
@@ -131,7 +132,7 @@ pub struct PauseData {
 pub struct OptOutData {
     /// Phone number or user id. Empty if the person was erased since.
     pub recipient: String,
-    /// The messages that the person no longer gets.
+    /// The messages to which the opt-out applies.
     pub scope: words::OptOutScope,
 }
 
@@ -142,6 +143,15 @@ impl OptOutData {
             scope: scope.into(),
         }
     }
+}
+
+/// An opt-out that has ended.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct LiftedOptOutData {
+    #[serde(flatten)]
+    pub ended: OptOutData,
+    /// The scope of another opt-out of the recipient, which still applies.
+    pub remaining_scope: Option<words::OptOutScope>,
 }
 
 /// A webhook that Zajil has disabled. The other webhooks of the account get this event.

@@ -26,7 +26,11 @@ pub fn lists() -> Vec<(&'static str, Words)> {
             joined(&[
                 CloseReason::WORDS,
                 FailureReason::WORDS,
-                &[crate::causes::code::TOO_MANY_PEOPLE],
+                &[
+                    crate::causes::code::TOO_MANY_PEOPLE,
+                    crate::causes::code::TEMPLATE_EDITED_SINCE,
+                    crate::causes::code::BATCH_INCOMPLETE,
+                ],
             ]),
         ),
         (

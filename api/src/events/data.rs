@@ -149,5 +149,8 @@ pub(super) fn start_refusal(report: &BatchReport) -> Option<Problem> {
     let by_edit = report
         .is_refused_by_edit
         .then(problem::start_refused_by_edit);
-    by_edit.or_else(|| Some(report.refused_start?.problem()))
+    let missed = report.has_missed_start.then(problem::start_missed);
+    missed
+        .or(by_edit)
+        .or_else(|| Some(report.refused_start?.problem()))
 }

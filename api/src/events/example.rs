@@ -90,13 +90,20 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
                     rejection_explanation: None,
                 },
                 before: None,
+                is_deleted: false,
             })))
         }
         EventKind::BatchStarted | EventKind::BatchProgress => batch_event(BatchState::Running),
+        EventKind::BatchNotStarted => batch_event(BatchState::Draft),
         EventKind::BatchFinished => batch_event(BatchState::Finished),
         EventKind::RecipientOptedOut => AccountEvent::OptedOut {
             recipient: Address::Phone(PHONE),
             scope: OptOutScope::All,
+        },
+        EventKind::RecipientOptOutLifted => AccountEvent::OptOutLifted {
+            recipient: Address::Phone(PHONE),
+            scope: OptOutScope::All,
+            remaining: None,
         },
         EventKind::RecipientPossiblyOptedOut => AccountEvent::PossiblyOptedOut {
             recipient: Address::Phone(PHONE),
@@ -140,6 +147,7 @@ fn without_details(kind: EventKind, event: FeedEvent, now: Timestamp) -> EventDe
         is_erased: false,
         instance: Some(Arc::new(instance(now))),
         cursor: FeedCursor::default(),
+        last_fork: None,
     }
 }
 
@@ -158,11 +166,12 @@ fn batch_event(state: BatchState) -> AccountEvent {
         state,
         is_start: false,
         total: 100,
-        counts: Some(counts),
+        counts: (state != BatchState::Draft).then_some(counts),
         skipped: 0,
         pause: None,
         refused_start: None,
-        is_refused_by_edit: false,
+        is_refused_by_edit: state == BatchState::Draft,
+        has_missed_start: false,
         replaced_by: None,
     }))
 }

@@ -1,7 +1,7 @@
 //! Route for the change feed of an account: message statuses and other events, read with a cursor.
 
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
-use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_actors::feed::{FeedEvent, FeedRequest, FeedType};
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::events::{Change, Changes, ListChanges};
 use zajil_contract::time::ApiTime;
@@ -15,7 +15,7 @@ use crate::error::Answer;
 const DEFAULT_CHANGES: usize = 100;
 
 /// Values of the parameter `types`.
-pub(crate) const TYPES: [(&str, FeedType); 8] = [
+pub(crate) const TYPES: [(&str, FeedType); 9] = [
     ("message.status", FeedType::Status),
     ("message.received", FeedType::Received),
     ("instance.status", FeedType::Instance),
@@ -24,6 +24,7 @@ pub(crate) const TYPES: [(&str, FeedType); 8] = [
     ("recipient.opted_out", FeedType::OptedOut),
     ("recipient.possibly_opted_out", FeedType::PossiblyOptedOut),
     ("template.changed", FeedType::Template),
+    ("recipient.opt_out_lifted", FeedType::OptOutLifted),
 ];
 
 fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
@@ -37,6 +38,7 @@ fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
         FeedEvent::Account(
             _,
             event @ (AccountEvent::OptedOut { recipient, .. }
+            | AccountEvent::OptOutLifted { recipient, .. }
             | AccountEvent::PossiblyOptedOut { recipient, .. }),
         ) if opt_outs.is_erased(recipient, at.0) => Change {
             recipient: None,
@@ -51,6 +53,16 @@ fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
         AccountEvent::Received { message } => Change {
             message_id: Some(message.get()),
             ..blank(ChangeType::MessageReceived, at)
+        },
+        AccountEvent::OptOutLifted {
+            recipient,
+            scope,
+            remaining,
+        } => Change {
+            recipient: Some(recipient.to_string()),
+            scope: Some(scope.label().to_owned()),
+            remaining_scope: remaining.map(Into::into),
+            ..blank(ChangeType::RecipientOptOutLifted, at)
         },
         AccountEvent::OptedOut { recipient, scope } => Change {
             recipient: Some(recipient.to_string()),
@@ -122,14 +134,11 @@ const fn blank(r#type: ChangeType, at: ApiTime) -> Change {
         reason: None,
         recipient: None,
         scope: None,
+        remaining_scope: None,
         warning: None,
         channel_template: None,
         at,
     }
-}
-
-fn parse_cursor(text: &str) -> Result<FeedCursor, Problem> {
-    FeedCursor::parse(text).ok_or(problem::not_a_feed_cursor())
 }
 
 fn parse_types(text: &str) -> Result<Vec<FeedType>, Problem> {
@@ -146,10 +155,10 @@ fn parse_types(text: &str) -> Result<Vec<FeedType>, Problem> {
 pub(super) async fn list_changes(call: &Call<ListChanges>) -> Answer<Changes> {
     // Only the engine knows its cursors and its types of events, so the contract has them as texts.
     let (query, mut report) = (&call.query, ValidationReport::default());
-    let after = query
-        .after
-        .as_ref()
-        .and_then(|text| report.check("after", parse_cursor(text)));
+    let after = query.after.as_ref().and_then(|text| {
+        let cursor = call.feed().cursor_of_client(text);
+        report.check("after", cursor.ok_or(problem::not_a_feed_cursor()))
+    });
     let types = query
         .types
         .as_ref()
@@ -172,6 +181,6 @@ pub(super) async fn list_changes(call: &Call<ListChanges>) -> Answer<Changes> {
             .iter()
             .map(|event| show_change(event, &opt_outs))
             .collect(),
-        next_cursor: page.next.text(),
+        next_cursor: page.next.for_client(call.feed().last_fork(page.next)),
     })
 }

@@ -4,7 +4,8 @@ use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 use zajil_actors::webhooks::EventFormat;
 use zajil_contract::events::{
-    BatchData, DisabledData, GapData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
+    BatchData, DisabledData, GapData, InstanceData, LiftedOptOutData, OptOutData, ReceivedData,
+    StatusData, TestData,
 };
 use zajil_contract::opt_outs::PossibleOptOutData;
 use zajil_model::time::Timestamp;
@@ -68,7 +69,7 @@ fn group(kind: EventKind) -> (&'static str, Describe, &'static [&'static str]) {
         | Kind::InstanceRestricted
         | Kind::TemplateChanged
         | Kind::InstanceWarned => ("InstanceEvent", describe::<InstanceData>, &["instance"]),
-        Kind::BatchStarted | Kind::BatchProgress | Kind::BatchFinished => (
+        Kind::BatchStarted | Kind::BatchProgress | Kind::BatchFinished | Kind::BatchNotStarted => (
             "BatchEvent",
             describe::<BatchData>,
             &["batch_id", "state", "taken"],
@@ -76,6 +77,11 @@ fn group(kind: EventKind) -> (&'static str, Describe, &'static [&'static str]) {
         Kind::RecipientOptedOut => (
             "OptOutEvent",
             describe::<OptOutData>,
+            &["recipient", "scope"],
+        ),
+        Kind::RecipientOptOutLifted => (
+            "OptOutLiftedEvent",
+            describe::<LiftedOptOutData>,
             &["recipient", "scope"],
         ),
         Kind::RecipientPossiblyOptedOut => (

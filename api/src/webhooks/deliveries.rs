@@ -13,7 +13,7 @@ use zajil_contract::webhooks::{
 use zajil_contract::words::DeliveryResult;
 use zajil_model::id::MessageId;
 use zajil_model::problem::Problem;
-use zajil_model::webhook::{DeliveryOutcome, EventKind};
+use zajil_model::webhook::DeliveryOutcome;
 
 use crate::call::Call;
 use crate::error::Answer;
@@ -64,6 +64,10 @@ fn show_delivery(webhook_id: String, last: &DeliveryView) -> ShownDelivery {
     ShownDelivery {
         id: last.id.to_string(),
         event: event.kind.into(),
+        other_change: matches!(
+            event.event,
+            FeedEvent::Account(_, AccountEvent::Relayed { .. })
+        ),
         webhook_id,
         message_id: message_of(&event.event).map(MessageId::get),
         result,
@@ -110,16 +114,10 @@ pub(super) async fn list_webhook_deliveries(
     let mut attempts = attempts.await?;
     let capped = attempts.len() > MAX_ATTEMPTS;
     attempts.truncate(MAX_ATTEMPTS);
-    let mut deliveries = by_event(attempts);
-    // Clients of version 0.2 cannot read a page with newer types. `last_gap` and the
-    // `channel_warnings` of an instance show the same.
-    deliveries.retain(|delivery| {
-        EventKind::parse(delivery.event.as_str()).is_none_or(EventKind::is_in_format_2)
-    });
     Ok(page::of_list(
         &call.url(),
         &call.query.page,
-        deliveries.into_iter(),
+        by_event(attempts).into_iter(),
         capped,
     ))
 }

@@ -9,7 +9,9 @@ use zajil_contract::overview::{CountedBatch, GetOverview, GetPeriod, Overview, P
 use zajil_contract::time::ApiTime;
 use zajil_contract::webhooks::{ListWebhooks, ShownEndpoint};
 
-use super::campaigns::{has_paused_itself, has_refused_start, has_too_many_people, shown_cost};
+use super::campaigns::{
+    current_batch, has_paused_itself, has_refused_start, has_too_many_people, shown_cost,
+};
 use super::webhooks::needs_attention;
 use crate::failure::{Failure, Outcome};
 use crate::view::chart::Bars;

@@ -8,15 +8,16 @@ use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::version::TLS12;
-use zajil_egress::EgressError;
+use zajil_egress::{Egress, EgressConfig, EgressError, SystemResolver, authorities};
 use zajil_tasks::Tasks;
 
 use crate::support::{LIMITS, egress, target};
 
-/// Starts a server that accepts one connection with TLS. Returns its port.
-async fn start_tls() -> u16 {
-    let names = vec!["name.test".to_owned()];
+/// Starts a server that accepts one connection with TLS. Returns its port and its certificate.
+async fn start_tls() -> (u16, CertificateDer<'static>) {
+    let names = vec!["name.test".to_owned(), "127.0.0.1".to_owned()];
     let own = rcgen::generate_simple_self_signed(names).unwrap();
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[&TLS12])
@@ -31,7 +32,7 @@ async fn start_tls() -> u16 {
         let acceptor = TlsAcceptor::from(Arc::new(config));
         drop(acceptor.accept(stream).await);
     });
-    port
+    (port, own.cert.der().clone())
 }
 
 async fn error(scheme: &str, port: u16) -> EgressError {
@@ -43,7 +44,7 @@ async fn error(scheme: &str, port: u16) -> EgressError {
 
 #[tokio::test]
 async fn old_servers_need_a_valid_certificate() {
-    let port = start_tls().await;
+    let (port, _) = start_tls().await;
 
     let error = error("https", port).await.to_string();
 
@@ -53,7 +54,7 @@ async fn old_servers_need_a_valid_certificate() {
 
 #[tokio::test]
 async fn plain_request_to_a_tls_server_suggests_https() {
-    let port = start_tls().await;
+    let (port, _) = start_tls().await;
 
     let error = error("http", port).await;
 
@@ -86,4 +87,20 @@ async fn server_that_waits_for_plain_http_lacks_tls() {
     let port = listener.local_addr().unwrap().port();
 
     assert_eq!(error("https", port).await, EgressError::NoTls);
+}
+
+#[tokio::test]
+async fn private_authority_can_be_trusted() {
+    let (port, certificate) = start_tls().await;
+    let mut roots = authorities(None).unwrap();
+    roots.add(certificate).unwrap();
+    let config = EgressConfig {
+        allow_networks: vec!["127.0.0.1".parse().unwrap()],
+        own_listeners: Vec::new(),
+    };
+    let egress = Egress::trusting(roots, config, Arc::new(SystemResolver::default())).unwrap();
+
+    let url = target(&format!("https://127.0.0.1:{port}/"));
+
+    assert_eq!(egress.connect(&url).await.err(), None);
 }

@@ -6,17 +6,17 @@ use super::BatchState;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Prominence {
     /// Waits for a person, who may not know it.
-    PausedItself,
+    StoppedItself,
     Running,
     Paused,
     Scheduled,
 }
 
 impl Prominence {
-    /// Returns `None` for a batch that has ended, and for a draft without a start time.
-    pub const fn of(state: BatchState, has_start_time: bool, paused_itself: bool) -> Option<Self> {
+    /// Returns `None` for a batch that has ended, and for a draft that was never meant to start.
+    pub const fn of(state: BatchState, has_start_time: bool, stopped_itself: bool) -> Option<Self> {
         match state {
-            BatchState::Paused if paused_itself => Some(Self::PausedItself),
+            BatchState::Paused | BatchState::Draft if stopped_itself => Some(Self::StoppedItself),
             BatchState::Running => Some(Self::Running),
             BatchState::Paused => Some(Self::Paused),
             BatchState::Draft if has_start_time => Some(Self::Scheduled),

@@ -1,4 +1,4 @@
-//! The changes of templates that their account hears of: verdicts of a review, and categories.
+//! The changes of templates that their account hears of: verdicts, categories and deletions.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,10 @@ pub struct TemplateNews {
     pub now: TemplateState,
     /// `None` if the template was not stored.
     pub before: Option<TemplateState>,
+    /// A deleted template has the status `disabled`, so that every receiver stops using it. Written
+    /// from format 6 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deleted: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,12 +37,24 @@ impl TemplateChanges<'_> {
             language: now.language.clone(),
             now: TemplateState::of(now),
             before: before.map(TemplateState::of),
+            is_deleted: false,
+        });
+        let deleted = self.removed().map(|before| TemplateNews {
+            name: before.name.clone(),
+            language: before.language.clone(),
+            now: TemplateState {
+                status: TemplateStatus::Disabled,
+                ..TemplateState::of(before)
+            },
+            before: Some(TemplateState::of(before)),
+            is_deleted: true,
         });
         all.filter(|news| {
             news.before
                 .as_ref()
                 .map_or(!is_first, |before| *before != news.now)
         })
+        .chain(deleted)
         .collect()
     }
 }
@@ -62,6 +78,21 @@ mod tests {
 
     fn template(name: &str) -> ChannelTemplate {
         TemplateDraft::new(name, "ar", TemplateCategory::Utility, "[]").submitted()
+    }
+
+    #[test]
+    fn deleted_template_is_news() {
+        let stored = ["kept", "deleted"].map(template);
+
+        let news = TemplateChanges::between(&stored, &stored[..1]).news(Some(2));
+
+        let found = news
+            .iter()
+            .map(|news| (&*news.name, news.now.status, news.is_deleted));
+        assert_eq!(
+            Vec::from_iter(found),
+            [("deleted", TemplateStatus::Disabled, true)]
+        );
     }
 
     #[test]

@@ -35,6 +35,8 @@ crate::listed_enum! {
         /// This endpoint may have missed events.
         EndpointGap => "endpoint.gap",
         TemplateChanged => "template.changed",
+        RecipientOptOutLifted => "recipient.opt_out_lifted",
+        BatchNotStarted => "batch.not_started",
     }
 }
 
@@ -60,13 +62,19 @@ impl EventKind {
 
     /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
-        !matches!(
-            self,
-            Self::InstanceWarned
-                | Self::EndpointGap
-                | Self::RecipientPossiblyOptedOut
-                | Self::TemplateChanged
-        )
+        self.is_in_format_5()
+            && !matches!(
+                self,
+                Self::InstanceWarned
+                    | Self::EndpointGap
+                    | Self::RecipientPossiblyOptedOut
+                    | Self::TemplateChanged
+            )
+    }
+
+    /// Whether nodes of version 0.5 can read the kind.
+    pub const fn is_in_format_5(self) -> bool {
+        !matches!(self, Self::RecipientOptOutLifted | Self::BatchNotStarted)
     }
 
     /// Returns whether the event is a new status of a message.

@@ -117,7 +117,7 @@ mod tests {
         };
 
         let all = [StatusEvents::Each, StatusEvents::Final, StatusEvents::None];
-        assert_eq!(all.map(count), [22, 21, 14]);
+        assert_eq!(all.map(count), [24, 23, 16]);
     }
 
     #[test]

@@ -14,6 +14,7 @@ use zajil_tests::{eventually, until};
 
 use crate::cloud_routes::set_up;
 use crate::cloud_templates::{await_stored, change, send};
+use crate::graph_changes::{self, Bot};
 
 const REWORDED: &str = "Come on {{1}}, dear {{2}}.";
 const WITH_THIRD_VARIABLE: &str = "Hello {{1}}, come on {{2}} at {{3}}.";
@@ -294,5 +295,31 @@ async fn request_without_language_keeps_its_language() -> Result<()> {
     let refused = scenario.send_template(&phone_number(1), &login).await;
     let text = refused.expect_status(422).text();
     assert!(text.contains("in en_US"), "{text}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn campaign_that_cannot_start_is_posted_and_in_the_status() -> Result<()> {
+    let scenario = graph_changes::start().await?;
+    let customer = &scenario.customer;
+    let alarm = Bot::register(customer, json!({ "events": ["batch.not_started"] })).await?;
+    let earlier = Bot::register(customer, json!({ "events": ["batch.progress"] })).await?;
+    draft(&scenario, 1, json!({})).await;
+    edit(&scenario, REWORDED, "APPROVED").await;
+
+    let schedule = format!("campaign update visits --start-at {}", in_seconds(2));
+    scenario.run_command(&schedule, &[]).await?;
+
+    for (bot, kind) in [(alarm, "batch.not_started"), (earlier, "batch.progress")] {
+        let post = bot.posts(1).await.remove(0);
+        assert_eq!(post["type"], kind);
+        assert_eq!(
+            post["data"]["start_refusal"]["code"],
+            code::TEMPLATE_EDITED_SINCE
+        );
+        assert_eq!(bot.deliveries(customer, 1).await[0]["event"], kind);
+    }
+    let status = scenario.run_command("status", &[]).await?;
+    assert!(status.contains("campaign visits ("), "{status}");
     Ok(())
 }

@@ -107,3 +107,56 @@ async fn status_is_stored_only_if_a_webhook_selects_it() -> Result<()> {
     );
     Ok(())
 }
+
+/// Meta reports only the last message, and skips its `sent`.
+#[tokio::test(flavor = "multi_thread")]
+async fn awaited_sent_delays_nothing_and_survives_a_restart() -> Result<()> {
+    let mut scenario = start().await?;
+    let bot = Bot::register(&scenario.customer, json!({ "format": "meta" })).await?;
+    let native = Bot::register(&scenario.customer, json!({ "events": ["message.sent"] })).await?;
+    start_campaign(&scenario, 20, 20).await;
+    native.posts(20).await;
+    let delivered = statuses(&scenario, "delivered").remove(19);
+
+    post_twice(&scenario, &delivered).await;
+
+    let posts = bot.posts(2).await;
+    let [first, second] = [0, 1].map(|index| item(&posts[index], "statuses"));
+    assert_eq!(
+        (&first["status"], &first["id"]),
+        (&json!("sent"), &second["id"])
+    );
+    assert_eq!(mark(&posts[1]), mark(&delivered));
+    scenario.node.stop(seconds(30)).await?;
+    scenario.node.start_again().await?;
+    for sent in statuses(&scenario, "sent") {
+        post_twice(&scenario, &sent).await;
+    }
+    until("every status arrives", seconds(30), async || {
+        let ids = bot.receiver.requests().into_iter().map(|post| post.id);
+        (BTreeSet::from_iter(ids).len() == 21).then_some(())
+    })
+    .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn played_after_read_is_one_of_all_changes() -> Result<()> {
+    let scenario = start().await?;
+    let webhook = json!({ "format": "meta", "all_changes": true, "statuses": "final" });
+    let bot = Bot::register(&scenario.customer, webhook).await?;
+    start_campaign(&scenario, 1, 1).await;
+
+    for (index, word) in ["read", "played"].into_iter().enumerate() {
+        post_twice(&scenario, &statuses(&scenario, word)[0]).await;
+        let posts = bot.posts(index + 1).await;
+        assert_eq!(item(&posts[index], "statuses")["status"], word);
+    }
+
+    let listed = bot.deliveries(&scenario.customer, 2).await;
+    assert_eq!(
+        [&listed[0]["other_change"], &listed[1]["other_change"]],
+        [true, false]
+    );
+    Ok(())
+}

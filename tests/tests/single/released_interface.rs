@@ -97,6 +97,10 @@ const WORDS_AFTER_0_4: &[&str] = &[
 /// Version 0.5 sends an edited template or gives a wrong reason, and is silent about a number that
 /// cannot hear STOP or whose token ends. It also sends to people for whom a list says no.
 const WORDS_AFTER_0_5: &[&str] = &[
+    "recipient.opt_out_lifted",
+    "batch.not_started",
+    "batch_incomplete",
+    "template_edited_since",
     "audience_gone",
     "clock_jump",
     "template_edited",

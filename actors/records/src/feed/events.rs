@@ -37,6 +37,13 @@ pub enum AccountEvent {
         recipient: Address,
         scope: OptOutScope,
     },
+    /// `scope` is that of the opt-out that has ended. Written from format 6 on.
+    OptOutLifted {
+        recipient: Address,
+        scope: OptOutScope,
+        /// The scope of another opt-out that still applies.
+        remaining: Option<OptOutScope>,
+    },
     PossiblyOptedOut {
         recipient: Address,
         message: Option<MessageId>,
@@ -103,6 +110,9 @@ pub struct BatchReport {
     /// Whether its start was refused because its template was edited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_refused_by_edit: bool,
+    /// Whether its start time has passed while its rows were not all copied.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_missed_start: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<BatchId>,
 }
@@ -110,11 +120,11 @@ pub struct BatchReport {
 impl AccountEvent {
     pub fn kind(&self) -> EventKind {
         match self {
-            // A relayed change has no type of its own, which earlier clients could not read in the
-            // list of deliveries.
+            // A relayed change has no type of its own, because `all_changes` selects it.
             Self::Received { .. } | Self::Relayed { .. } => EventKind::MessageReceived,
             Self::Released { .. } => EventKind::MessageSent,
             Self::OptedOut { .. } => EventKind::RecipientOptedOut,
+            Self::OptOutLifted { .. } => EventKind::RecipientOptOutLifted,
             Self::PossiblyOptedOut { .. } => EventKind::RecipientPossiblyOptedOut,
             Self::Instance { event, .. } => match event {
                 InstanceEvent::Connected => EventKind::InstanceConnected,
@@ -131,6 +141,12 @@ impl AccountEvent {
 }
 
 impl BatchReport {
+    /// Whether the batch was meant to start, and has stayed a draft.
+    pub fn is_refused(&self) -> bool {
+        self.state == BatchState::Draft
+            && (self.refused_start.is_some() || self.is_refused_by_edit || self.has_missed_start)
+    }
+
     const fn kind(&self) -> EventKind {
         match self.state {
             BatchState::Finished | BatchState::Cancelled => EventKind::BatchFinished,

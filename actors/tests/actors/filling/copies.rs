@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use zajil_actors::batch::RetryRequest;
-use zajil_model::batch::BatchCommand;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::retry::Ending;
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::webhook::EventKind;
 
 use super::{block, create_batch_with_100_rows, message_count};
 use crate::support::batches::{new_batch, rows, send_request};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::per_second;
+use crate::support::simulated_receiver::SimulatedReceiver;
 use crate::support::test_cluster::TestCluster;
 
 #[tokio::test(start_paused = true)]
@@ -122,5 +124,38 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
     assert_eq!(
         (view.counts.iter().sum::<u64>(), view.record.life.sealed),
         (100, true)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_that_a_copy_prevents_is_reported_once() {
+    let cluster = TestCluster::new(1).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
+    let (engine, batches) = (cluster.engine(1), cluster.engine(1).batches());
+    let receiver = SimulatedReceiver::serve(engine, 3);
+    let mut endpoint = SimulatedReceiver::endpoint(&[EventKind::BatchNotStarted], 1);
+    endpoint.enabled = true;
+    engine.webhooks().create(account, endpoint).await.unwrap();
+    let mut new = new_batch(std::slice::from_ref(&instance));
+    new.start_at = Some(engine.clock().now() + Duration::from_secs(10));
+    let draft = batches.create(account, new).await.unwrap().record;
+    let audience = Audience::default();
+    batches.begin_copy(&draft, &audience).await.unwrap();
+
+    tokio::time::sleep(Duration::from_secs(200)).await;
+
+    let overdue = batches.record(account, draft.id).await.unwrap();
+    assert_eq!(
+        overdue.why_not_started().unwrap().code(),
+        "batch_incomplete"
+    );
+    assert_eq!(receiver.posts(), 1);
+    batches.end_copy(&draft, &audience).await.unwrap();
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    let started = batches.record(account, draft.id).await.unwrap();
+    assert_eq!(
+        (started.life.state, started.why_not_started()),
+        (BatchState::Running, None)
     );
 }

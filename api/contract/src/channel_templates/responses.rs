@@ -54,7 +54,7 @@ pub struct ListedChannelTemplate {
     pub edited_at: Option<ApiTime>,
 }
 
-/// A new status or category of a template.
+/// A new status or category of a template, or its deletion.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ChangedTemplate {
     /// Name of the template.
@@ -63,6 +63,9 @@ pub struct ChangedTemplate {
     pub language: Box<str>,
     /// Status after the change.
     pub status: TemplateStatus,
+    /// Whether the template was deleted. Its `status` is then `disabled`.
+    #[serde(default)]
+    pub deleted: bool,
     /// Status before the change. `null` if the template is new to the instance.
     pub previous_status: Option<TemplateStatus>,
     /// Category after the change.
@@ -84,6 +87,7 @@ impl From<&TemplateNews> for ChangedTemplate {
             name: news.name.clone(),
             language: news.language.clone(),
             status: now.status.into(),
+            deleted: news.is_deleted,
             previous_status: before.map(|before| before.status.into()),
             category: now.category.into(),
             previous_category: before.map(|before| before.category.into()),

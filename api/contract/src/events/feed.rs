@@ -6,13 +6,14 @@ use utoipa::ToSchema;
 use crate::channel_templates::ChangedTemplate;
 use crate::instances::WarningShown;
 use crate::time::ApiTime;
-use crate::words::ChangeType;
+use crate::words::{ChangeType, OptOutScope};
 
 /// A new status of a message, an inbound message, or another event.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     /// `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
-    /// `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.
+    /// `recipient.opted_out`, `recipient.opt_out_lifted`, `recipient.possibly_opted_out` or
+    /// `template.changed`.
     pub r#type: ChangeType,
     /// Id of the message. `GET /messages/inbound/{id}` shows an inbound one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,6 +41,9 @@ pub struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = "ChangeScope")]
     pub scope: Option<String>,
+    /// The scope of another opt-out of the recipient, which still applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remaining_scope: Option<OptOutScope>,
     /// The warning of the channel.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<WarningShown>,

@@ -39,7 +39,7 @@ request_body! {
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
         /// For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
-        /// the statuses of templates, and those of messages that Zajil did not send.
+        /// `played`, the statuses of templates, and those of messages that Zajil did not send.
         all_changes: Option<bool>,
         /// For the format `meta`: the URL must now answer Meta's challenge with this token. It is
         /// not stored.
@@ -95,7 +95,7 @@ request_body! {
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
         /// For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
-        /// the statuses of templates, and those of messages that Zajil did not send.
+        /// `played`, the statuses of templates, and those of messages that Zajil did not send.
         all_changes: Option<bool>,
         /// For the format `meta`: the URL must now answer Meta's challenge with this token. It is
         /// not stored.

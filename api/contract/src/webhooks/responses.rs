@@ -105,6 +105,10 @@ pub struct ShownDelivery {
     pub id: String,
     /// Type of the event.
     pub event: EventType,
+    /// Whether this is a post that `all_changes` has added. Such a post has no type of its own, so
+    /// its `event` is `message.received`.
+    #[serde(default)]
+    pub other_change: bool,
     /// Value of the header `webhook-id`.
     pub webhook_id: String,
     /// Id of the message that the event concerns.
@@ -116,6 +120,17 @@ pub struct ShownDelivery {
     pub attempts: Vec<DeliveryAttempt>,
     /// Earliest time of the next attempt.
     pub next_attempt_at: Option<ApiTime>,
+}
+
+impl ShownDelivery {
+    /// Returns the type of the event, or the option that has added the post.
+    pub fn label(&self) -> &str {
+        if self.other_change {
+            "all_changes"
+        } else {
+            self.event.as_str()
+        }
+    }
 }
 
 /// An attempt to post an event.

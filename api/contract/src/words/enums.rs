@@ -35,7 +35,7 @@ words! {
         MessageSuppressed, MessageUnknown, MessageReceived, InstanceConnected, InstanceDisconnected,
         InstanceRestricted, InstanceWarned, BatchStarted, BatchProgress, BatchFinished,
         RecipientOptedOut, RecipientPossiblyOptedOut, EndpointTest, EndpointDisabled, EndpointGap,
-        TemplateChanged,
+        TemplateChanged, RecipientOptOutLifted, BatchNotStarted,
     }
     FailureReason: refusal::Reason {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
@@ -143,7 +143,7 @@ words! {
         InstanceStatus = "instance.status", InstanceWarned = "instance.warned",
         BatchStatus = "batch.status", RecipientOptedOut = "recipient.opted_out",
         RecipientPossiblyOptedOut = "recipient.possibly_opted_out",
-        TemplateChanged = "template.changed",
+        TemplateChanged = "template.changed", RecipientOptOutLifted = "recipient.opt_out_lifted",
     }
     ConnectionStatus { Open = "open", Connecting = "connecting", Close = "close" }
     /// Result of the last attempt to post an event.

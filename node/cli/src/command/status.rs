@@ -13,20 +13,29 @@ use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 use zajil_tasks::boxed;
 
-use super::{connect, utc_day};
-use crate::client::NodeOptions;
+use super::{connect, ready, utc_day};
+use crate::client::{NodeClient, NodeOptions};
+use crate::exit::Failure;
 use crate::output;
 use crate::settings::Settings;
 
+mod campaigns;
 mod collect;
 mod duties;
 mod problems;
 mod screen;
 mod webhooks;
 
+/// Idle numbers fill the table up to this length, so that a healthy node needs 12 lines.
+const SHORT_TABLE: usize = 4;
+
 /// Options of `zajil status`.
 #[derive(Args, Debug)]
 pub struct StatusArgs {
+    /// Also show healthy background jobs, and up to 15 numbers even if they are idle. A pipe and
+    /// --json always get these.
+    #[arg(long)]
+    pub all: bool,
     /// Node to connect to.
     #[command(flatten)]
     pub target: NodeOptions,
@@ -89,11 +98,62 @@ struct InstanceLine {
 pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let today = utc_day(SystemClock::new().now())?;
-    let overview = collect::overview(&client, args.target.account.as_deref(), &today).await?;
+    let overview = collect::overview(&client, args.target.account.as_deref(), &today).await;
+    let mut overview = match overview {
+        Ok(overview) => overview,
+        Err(error) => {
+            if matches!(error.failure(), Failure::Unavailable | Failure::Other) {
+                print_health(&client, args.target.json).await?;
+            }
+            return Err(error.into());
+        }
+    };
+    if output::is_terminal() && !args.all && !args.target.json {
+        overview.shorten();
+    }
     let text = screen::text(&overview);
     Ok(output::print_either(
         &json!(overview),
         &text,
         args.target.json,
     )?)
+}
+
+impl Overview {
+    /// Leaves out healthy duties, and most idle instances.
+    fn shorten(&mut self) {
+        self.duties
+            .retain(|duty| duty.failing_seconds.is_some() || duty.damaged.is_some());
+        for line in self
+            .instances
+            .split_off(SHORT_TABLE.min(self.instances.len()))
+        {
+            if line.waiting == 0
+                && line.problems.is_empty()
+                && line.session == ConnectionStatus::Open
+            {
+                self.others += 1;
+            } else {
+                self.instances.push(line);
+            }
+        }
+    }
+}
+
+/// Prints what a node knows without its store, if it responds at all.
+async fn print_health(client: &NodeClient, json: bool) -> Result<()> {
+    let Ok(health) = client.readiness().await.map(|reply| reply.data) else {
+        return Ok(());
+    };
+    let mut problems = ready::failures(&health);
+    problems.extend(health.duties.iter().flat_map(duties::problems));
+    problems.push("the numbers and their messages cannot be read".to_owned());
+    let text = format!(
+        "ready      {}\n{}\nProblems:\n  {}\n",
+        if health.ready { "yes" } else { "no" },
+        duties::table(&health.duties),
+        problems.join("\n  ")
+    );
+    let value = json!({ "ready": health.ready, "duties": health.duties, "problems": problems });
+    Ok(output::print_either(&value, &text, json)?)
 }

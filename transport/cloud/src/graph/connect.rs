@@ -22,8 +22,6 @@ use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::rt::TokioIo;
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use tower_service::Service;
@@ -128,18 +126,8 @@ impl Service<Name> for SharedLookups {
 
 /// Returns the public authorities, and those in the file.
 fn authorities(file: Option<&Path>) -> Result<RootCertStore, ConfigError> {
-    let mut roots: RootCertStore = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
-    let Some(file) = file else {
-        return Ok(roots);
-    };
-    let unusable = |reason: String| ConfigError::Authorities(file.to_owned(), reason);
-    let own: Result<Vec<_>, _> = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
-    let own = own.map_err(|error| unusable(error.to_string()))?;
-    match roots.add_parsable_certificates(own) {
-        (1.., 0) => Ok(roots),
-        (_, 0) => Err(unusable("it has none".to_owned())),
-        (_, damaged) => Err(unusable(format!("{damaged} of them are damaged"))),
-    }
+    let path = file.map(Path::to_owned).unwrap_or_default();
+    zajil_egress::authorities(file).map_err(|reason| ConfigError::Authorities(path, reason))
 }
 
 /// Returns `None` if the URL of the proxy is malformed.

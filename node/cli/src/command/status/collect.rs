@@ -12,7 +12,7 @@ use zajil_contract::operations::{
 use zajil_contract::stats::{GetStats, InstanceStats, Stats};
 use zajil_contract::words::{BatchState, ConnectionStatus, Status};
 
-use super::{Counts, InstanceLine, Overview, duties, problems};
+use super::{Counts, InstanceLine, Overview, campaigns, duties, problems};
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::{cluster, ready, unsettled};
 use crate::output::shown;
@@ -20,7 +20,7 @@ use crate::output::shown;
 /// Maximum number of instances to show: as many as fit on a screen. Each needs a request.
 const SHOWN: usize = 15;
 
-/// Maximum number of accounts whose instances and webhooks are read. Each needs four requests.
+/// Maximum number of accounts whose instances and webhooks are read. Each needs five requests.
 const ACCOUNTS: usize = 100;
 
 /// Reads the state of the node, and the instances of all accounts or of the one that is `named`.
@@ -139,7 +139,11 @@ async fn add_account(
         overview.waiting += line.waiting;
         overview.instances.push(line);
     }
-    overview.add_webhooks(&client, &shown(&account.name)).await
+    let name = shown(&account.name);
+    overview
+        .problems
+        .extend(campaigns::not_started(&client, &name).await);
+    overview.add_webhooks(&client, &name).await
 }
 
 /// Returns the number of waiting messages by the id of their instance. Messages of batches that

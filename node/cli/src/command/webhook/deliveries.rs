@@ -13,7 +13,7 @@ use crate::output::{self, Column, shown, shown_time};
 /// narrow terminal wraps only them.
 const COLUMNS: &[Column<ShownDelivery>] = &[
     ("delivery", |delivery| shown(&delivery.id)),
-    ("event", |delivery| shown(&delivery.event)),
+    ("event", |delivery| shown(delivery.label())),
     ("message", |delivery| shown(&delivery.message_id)),
     ("result", |delivery| shown(&delivery.result)),
     ("answer", screen::last_answer),

@@ -27,7 +27,8 @@ pub struct EventOptions {
     #[arg(default_missing_value = "true")]
     pub skip_batch_statuses: Option<bool>,
     /// With the format `meta`, also post Meta's other notifications, such as calls, template
-    /// updates, and copies of the messages that your staff send in the WhatsApp Business app.
+    /// updates, the status `played`, and copies of the messages that your staff send in the
+    /// WhatsApp Business app.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub all_changes: Option<bool>,

@@ -355,6 +355,13 @@ pub const SETTINGS: &[Setting] = &[
          The node's own ports stay blocked unless you list the node's exact IP address.",
     ),
     setting(
+        "webhooks.tls_ca",
+        ValueKind::Text,
+        "",
+        "PEM file with private certificate authorities that Zajil trusts, in addition to the \
+         public ones, when it posts webhook events or downloads files.",
+    ),
+    setting(
         "webhooks.max_concurrency",
         ValueKind::Count(3, 2_048),
         "512",

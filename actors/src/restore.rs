@@ -59,6 +59,11 @@ pub enum RestoreError {
 }
 
 impl Restore {
+    /// Whether the store is a database, which has no copy of its backup to merge rows with.
+    pub fn is_in_database(&self) -> bool {
+        self.node.store.contents().is_none()
+    }
+
     pub(crate) async fn hold_to_carry_over(&self) -> Result<RestoreHold, RestoreError> {
         self.require_alone()?;
         let hold = self.instances.restore_hold().await?;

@@ -2,16 +2,19 @@
 
 use clap::{Parser, Subcommand};
 use zajil_node_cli::command::{
-    OperatorArgs, SharedArgs, account, audit, backup, batch, contact, examples, instance, key,
-    log_level, media, message, person, ready, status, suppression, template, user, webhook,
+    OperatorArgs, SharedArgs, account, audit, batch, contact, examples, instance, key, log_level,
+    media, message, person, ready, status, suppression, template, user, webhook,
 };
 use zajil_node_cli::exit;
 use zajil_node_cli::settings::Settings;
 use zajil_node_host::VERSION;
 
 use crate::command::{
-    check, cluster, completions, export, import, manual, restore, serve, simulator, version,
+    backup, check, cluster, completions, export, import, manual, restore, serve, simulator, version,
 };
+
+mod short_help;
+mod synonyms;
 
 /// Accepts WhatsApp messages over HTTP, stores them durably, sends them within the rate limit of
 /// each number, and reports their delivery status.
@@ -23,7 +26,10 @@ use crate::command::{
     version,
     long_version = VERSION,
     max_term_width = 100,
-    after_help = exit::HELP
+    after_help = exit::HELP,
+    mut_args = short_help::shorten_common,
+    mut_subcommands = short_help::shorten,
+    mut_subcommands = synonyms::add
 )]
 pub struct Cli {
     /// Options that set or override settings.
@@ -44,8 +50,7 @@ pub enum Command {
     Serve(serve::ServeArgs),
     /// Check whether a node is ready for requests.
     ///
-    /// The exit code is 0 if the node is ready and 1 if it is not, which suits the health check of
-    /// a container. The command needs no token.
+    /// The exit code is 0 if the node is ready and 1 if it is not. The command needs no token.
     #[command(after_help = examples(&[
         "zajil ready --data-dir /var/lib/zajil",
         "zajil ready --operations-url http://10.0.0.7:8081 --wait 60s",
@@ -54,7 +59,8 @@ pub enum Command {
     /// Show a node's numbers, waiting messages, sending rate and problems on one screen.
     ///
     /// The screen covers all accounts, unless you choose one with --account. The numbers with the
-    /// most waiting messages are listed first. A webhook is listed only if it is failing.
+    /// most waiting messages are listed first. A webhook or a background job is listed only if it
+    /// is failing.
     #[command(after_help = examples(&["zajil status"]))]
     Status(status::StatusArgs),
     /// Run a simulated WhatsApp, for tests and demos.
@@ -76,19 +82,22 @@ pub enum Command {
     /// Manage API keys, which programs use to call Zajil.
     Key(OperatorArgs<key::KeyAction>),
     /// Manage the WhatsApp numbers that send your messages.
-    #[command(name = "number", alias = "instance")]
+    #[command(name = "number")]
     Instance(instance::InstanceArgs),
     /// Send single messages, check their status, and read replies.
     Message(SharedArgs<message::MessageAction>),
     /// Manage the pictures, videos and other files that messages contain.
     Media(SharedArgs<media::MediaAction>),
     /// Send a message to many recipients as a campaign, and manage campaigns.
-    #[command(name = "campaign", alias = "batch")]
+    #[command(name = "campaign")]
     Batch(SharedArgs<batch::BatchAction>),
     /// Manage contacts and their groups. A contact is a phone number with columns, such as a name.
     Contact(SharedArgs<contact::ContactAction>),
+    /// Manage groups of contacts, like `zajil contact group`.
+    #[command(hide = true)]
+    Group(SharedArgs<contact::group::GroupAction>),
     /// Manage opt-outs: the people who do not want your messages.
-    #[command(name = "opt-out", alias = "suppression")]
+    #[command(name = "opt-out")]
     Suppression(SharedArgs<suppression::SuppressionAction>),
     /// Show, export or erase all data that Zajil has about one person.
     Person(SharedArgs<person::PersonAction>),
@@ -96,8 +105,11 @@ pub enum Command {
     Template(SharedArgs<template::TemplateAction>),
     /// Manage webhooks: the URLs to which Zajil posts events, such as replies and deliveries.
     Webhook(SharedArgs<webhook::WebhookAction>),
-    /// Write a backup of a running node's data to a new file.
-    #[command(after_help = examples(&["zajil backup /var/backups/zajil-monday"]))]
+    /// Write a backup of a running node's data to a new file, or verify a backup.
+    #[command(after_help = examples(&[
+        "zajil backup /var/backups/zajil-monday",
+        "zajil backup verify /var/backups/zajil-monday",
+    ]))]
     Backup(backup::BackupArgs),
     /// Restore a backup into an empty data folder, or let a restored node start sending again.
     ///

@@ -10,14 +10,15 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Parser;
 use zajil_node_cli::command::{
-    account, audit, backup, batch, contact, instance, key, log_level, media, message, person,
-    ready, run_client, status, suppression, template, user, webhook,
+    account, audit, batch, contact, instance, key, log_level, media, message, person, ready,
+    run_client, status, suppression, template, user, webhook,
 };
 use zajil_node_cli::exit::{self, Failure};
 use zajil_node_cli::output;
 
 use crate::cli::{Cli, Command};
 
+pub mod backup;
 pub mod check;
 pub mod cluster;
 pub mod completions;
@@ -80,11 +81,12 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Command::Media(args) => run_client(media::run(&settings, args)),
         Command::Batch(args) => run_client(batch::run(&settings, args)),
         Command::Contact(args) => run_client(contact::run(&settings, args)),
+        Command::Group(args) => run_client(contact::run_group(&settings, args)),
         Command::Person(args) => run_client(person::run(&settings, args)),
         Command::Suppression(args) => run_client(suppression::run(&settings, args)),
         Command::Template(args) => run_client(template::run(&settings, args)),
         Command::Webhook(args) => run_client(webhook::run(&settings, args)),
-        Command::Backup(args) => run_client(backup::run(&settings, args)),
+        Command::Backup(args) => backup::run(&settings, args),
     }
 }
 

@@ -49,6 +49,7 @@ impl Features {
         let marketing_caps = MarketingCaps::new(node.clone());
         marketing_caps.read_settings().await?;
         let (feed, is_alone) = (Feed::new(node.clone()), node.ownership.is_alone());
+        feed.read_forks().await?;
         let feeds: Arc<dyn InstanceFeeds> = Arc::new(feed.clone());
         let directory = Directory::new(
             node.store.clone(),

@@ -55,6 +55,7 @@ pub(crate) async fn begin_hold(
     if mark.get(store).await? == Some(hold.restored_at) {
         return Ok(());
     }
+    feed::forks::add(store, hold.restored_at).await?;
     // The marks count as part of the backup, so a carry-over replaces them.
     mark_unconfirmed(store, hold).await?;
     drafts::mark_restored(store).await?;

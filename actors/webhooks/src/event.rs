@@ -61,6 +61,8 @@ pub struct EventDetails {
     /// Position in the change feed behind the event. A receiver that lost events can read the feed
     /// from the last position that it knows.
     pub cursor: FeedCursor,
+    /// For [`FeedCursor::for_client`].
+    pub last_fork: Option<u64>,
 }
 
 /// An event that waits for an endpoint. Contains the ids of messages instead of their content,

@@ -75,6 +75,8 @@ pub(super) async fn preview(call: &OpsCall<PreviewRestore>) -> Answer<RestorePre
     Ok(RestorePreview {
         held: hold.is_some(),
         backup_at: optional_time(hold.and_then(|hold| hold.backup_at)),
+        imported: hold.is_some_and(|hold| hold.is_import),
+        in_database: engine.restore().is_in_database(),
         waiting: HeldMessages { messages, people },
         carried_over: engine.instances().carried_over().await?,
         plan: Some(show_plan(&plan, unknown_limits(engine, resend).await?)),

@@ -16,7 +16,6 @@ use crate::settings::Settings;
 
 pub mod account;
 pub mod audit;
-pub mod backup;
 pub mod batch;
 pub mod cluster;
 pub mod contact;

@@ -20,7 +20,7 @@ pub type Field = (&'static str, String);
 
 /// Released titles, and what a terminal shows instead. A pipe gets the released ones, because
 /// scripts search for them.
-const TERMINAL_TITLES: [(&str, &str); 9] = [
+const TERMINAL_TITLES: [(&str, &str); 7] = [
     ("instance", "number"),
     ("instances", "numbers"),
     ("number", "phone number"),
@@ -28,8 +28,6 @@ const TERMINAL_TITLES: [(&str, &str); 9] = [
     ("first batch", "first campaign"),
     ("skips batch statuses", "skips campaign statuses"),
     ("stop buttons", "opt-out buttons"),
-    ("settled", "marked unknown"),
-    ("may have left", "may have been sent"),
 ];
 
 /// Whether a person reads the standard output. Unit tests always get the output of a pipe.

@@ -58,11 +58,9 @@ pub fn run(settings: &Settings, args: &ImportArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(file: &Path) -> Result<VerifiedExport> {
+pub(super) fn check(file: &Path) -> Result<VerifiedExport, ImportError> {
     let mut progress = Progress::new(None, "checked");
-    let checked = transfer::check(file, &mut report_progress(&mut progress));
-    progress.finish();
-    Ok(checked?)
+    transfer::check(file, &mut report_progress(&mut progress))
 }
 
 /// Fills a temporary folder beside the data folder, and renames it when it is complete.

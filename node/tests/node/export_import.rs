@@ -39,9 +39,12 @@ fn moved_store_keeps_its_messages_and_waits_for_release() {
     let node = Running::start_on(here, "moved");
     let status = zajil(here, &["message", "status", &id, "--data-dir", "moved"]);
     let release = ["restore", "release", "--resend", "--data-dir", "moved"];
-    zajil(here, &release);
+    let released = run(here, &release);
     node.stop();
 
+    let notes = stderr(&released);
+    assert!(released.status.success(), "{notes}");
+    assert!(notes.contains("nothing is missing"), "{notes}");
     assert!(exported.starts_with("exported 1 messages, "), "{exported}");
     assert!(imported.contains("sends nothing until"), "{imported}");
     assert!(status.contains(&id), "{status}");

@@ -1,6 +1,7 @@
 //! Tests of the `zajil` command line. Each command runs as a process, with or without a node.
 
 mod audiences;
+mod backup;
 #[cfg(feature = "cluster")]
 mod cluster_init;
 mod command_line;
@@ -11,6 +12,7 @@ mod interrupted;
 mod left_out;
 mod lists;
 mod logs;
+mod main_words;
 mod marketing_cap;
 mod media;
 mod names;

@@ -23,6 +23,7 @@ use zajil_model::time::Clock;
 
 mod append;
 mod backup;
+mod backup_reader;
 mod call;
 mod commit_stage;
 pub mod disk_space;
@@ -37,10 +38,12 @@ mod restore;
 mod shared;
 mod store;
 mod unlogged;
+mod verify;
 
 pub use last_backup::last_backup_time;
 pub use open::{OpenError, exists};
 pub use restore::{RestoreError, restore};
+pub use verify::verify;
 
 use call::StoreCall;
 use commit_stage::StoreCommitStage;

@@ -376,6 +376,59 @@ async fn old_folder_has_follow_ups_replies_and_idempotency_keys() -> Result<()> 
     Ok(())
 }
 
+/// Returns the replies and the statuses `read` behind a cursor, and advances the cursor.
+async fn read_feed(scenario: &CloudScenario, after: &mut String) -> [usize; 2] {
+    let path = format!("/messages/changes?limit=1000&types=message.received,message.status{after}");
+    let page = scenario.customer.must_get(&path).await;
+    *after = format!("&after={}", page["next_cursor"].as_str().expect("a text"));
+    let changes = page["changes"].as_array().expect("a list");
+    [("type", "message.received"), ("status", "read")].map(|(field, value)| {
+        changes
+            .iter()
+            .filter(|change| change[field] == value)
+            .count()
+    })
+}
+
+/// Lets a person write, and waits until they have read the answer.
+async fn converse(scenario: &CloudScenario) -> Result<()> {
+    const PERSON: &str = "+966500000101";
+    let replies = async || scenario.customer.inbound().await.len();
+    let before = replies().await;
+    scenario.cloud_api.receive_text(PERSON, "Hello").await;
+    zajil_tests::eventually(seconds(30), before + 1, replies).await;
+    let answer = TextMessage::to(PERSON, "answer");
+    let sent = scenario.customer.send(scenario.instance, &answer).await?;
+    scenario
+        .customer
+        .await_read(ids(&sent)[0], seconds(30))
+        .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reader_of_the_feed_keeps_its_cursor_across_restores() -> Result<()> {
+    let (mut scenario, mut after) = (CloudScenario::start_default().await?, String::new());
+    converse(&scenario).await?;
+    scenario.run_command("backup saved", &[]).await?;
+    for _ in 0..2 {
+        // This takes the cursor beyond the positions that the restored node uses next.
+        for _ in 0..10 {
+            converse(&scenario).await?;
+        }
+        read_feed(&scenario, &mut after).await;
+        restore_saved(&mut scenario).await?;
+        std::fs::remove_dir_all(scenario.folder.path().join("old"))?;
+        release(&scenario).await?;
+
+        converse(&scenario).await?;
+
+        assert_eq!(read_feed(&scenario, &mut after).await, [1, 1]);
+        assert_eq!(read_feed(&scenario, &mut after).await, [0, 0]);
+    }
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn release_names_the_limits_that_it_cannot_know() -> Result<()> {
     let mut scenario = CloudScenario::start_default().await?;

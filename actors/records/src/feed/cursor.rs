@@ -40,7 +40,7 @@ impl FeedCursor {
         (statuses.is_some() || events.is_some()).then_some(Self { statuses, events })
     }
 
-    /// Returns the cursor as clients see it, or `None` if nothing was read yet.
+    /// Returns both positions as text, or `None` if nothing was read yet.
     pub fn text(self) -> Option<String> {
         let mut text = String::with_capacity(USUAL_BYTES);
         if let Some(cursor) = self.statuses {

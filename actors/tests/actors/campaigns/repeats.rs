@@ -190,6 +190,24 @@ async fn callbacks_that_the_owner_cannot_store_begin_a_wait() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn marketing_waits_after_the_disk_has_stored_nothing() {
+    let store = Arc::new(FaultyStore::default());
+    let world = World::on(store.clone(), per_second(80.0)).await;
+    world.whatsapp.set_callback_need(CallbackNeed::Required);
+    world.send_codes(1, 1).await;
+    world.report_from(0).await;
+    seconds(10).await;
+
+    store.refuse_writes_after(Some(0));
+    seconds(70).await;
+    store.refuse_writes_after(None);
+    world.send(offers(1)).await;
+
+    assert_eq!(world.sent_within(100).await, 0);
+    assert_eq!(world.sent_within(200).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn cluster_waits_only_after_all_nodes_were_down() {
     let mut cluster = TestCluster::new(2).await;
     cluster.whatsapp.set_callback_need(CallbackNeed::Required);

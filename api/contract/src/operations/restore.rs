@@ -17,6 +17,12 @@ use crate::words::BatchState;
 pub struct RestorePreview {
     pub held: bool,
     pub backup_at: Option<ApiTime>,
+    /// Whether the data comes from `zajil import`, and not from a backup.
+    #[serde(default)]
+    pub imported: bool,
+    /// Whether the store is a database, into which a carry-over cannot merge.
+    #[serde(default)]
+    pub in_database: bool,
     pub waiting: HeldMessages,
     /// Each source from which a carry-over has begun, and whether it is complete.
     pub carried_over: BTreeMap<String, bool>,

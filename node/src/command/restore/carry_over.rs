@@ -11,6 +11,7 @@ use zajil_actors::restore::Contacts;
 use zajil_contract::operations::CarriedOver;
 use zajil_contract::opt_outs::ImportSuppressions;
 use zajil_contract::people::ErasePerson;
+use zajil_contract::words::OptOutScope;
 use zajil_lists::ListOptions;
 use zajil_node_cli::client::{Client, NodeClient, NodeOptions};
 use zajil_node_cli::command::connect;
@@ -46,6 +47,9 @@ pub struct CarryOverArgs {
     /// File with the people who have opted out, in the same format as for `zajil opt-out import`.
     #[arg(long, value_name = "FILE")]
     opt_outs: Option<PathBuf>,
+    /// Whether the opt-outs in --opt-outs block all messages or only marketing [default: all].
+    #[arg(long, requires = "opt_outs", value_parser = OptOutScope::WORDS.to_vec())]
+    scope: Option<String>,
     /// File with the people whose data must be erased, in the same format as --opt-outs.
     #[arg(long, value_name = "FILE")]
     erasures: Option<PathBuf>,
@@ -98,6 +102,7 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             filter: Default::default(),
         };
         let call = ImportSuppressions::call()
+            .scope(&args.scope)
             .reason("carried over after a restore")
             .country(&args.country);
         list.import(&client, |_| call.clone(), json).await?;

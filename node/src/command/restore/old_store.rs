@@ -12,7 +12,7 @@ use zajil_actors::opt_outs::OptOutList;
 use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_contract::operations::{
     CarriedOver, CarryOver, CarryOverPart, CarryOverRequests, ListAccounts, NoteSource, PART_TYPE,
-    PreviewRestore, Release, Source,
+    PreviewRestore, Release, RestorePreview, Source,
 };
 use zajil_contract::route::Fields;
 use zajil_contract::time::ApiTime;
@@ -45,11 +45,11 @@ pub async fn carry_over(
         !accounts.is_empty(),
         "the folder has none of this node's accounts: name the one that the restore has replaced"
     );
+    let state = client
+        .call(PreviewRestore::call(Release::fields()))
+        .await?
+        .data;
     if contacts == Contacts::OfBackup {
-        let state = client
-            .call(PreviewRestore::call(Release::fields()))
-            .await?
-            .data;
         ensure!(
             !state.carried_over.contains_key(CONTACTS_SOURCE),
             "an earlier run has already carried the contacts over: restore the backup again, and \
@@ -57,12 +57,20 @@ pub async fn carry_over(
         );
     }
     note(client, "folder", false).await?;
-    let total = if let Some(why) = obstacle(client, &*old, last_backup).await? {
+    let total = if let Some(why) = obstacle(&state, &*old, last_backup).await? {
         output::warning(&format!(
             "{why}: only opt-outs and erasures are carried over"
         ));
         requests(client, &old, &accounts).await?
     } else {
+        if state.in_database {
+            output::warning(
+                "in a database, the settings and contacts of the old folder replace newer ones, \
+                 and deletions are not copied. Before the release, repeat your changes since the \
+                 import, and delete what you deleted on the old node after the export, such as \
+                 users",
+            );
+        }
         Box::pin(everything(client, &old, &accounts, contacts)).await?
     };
     note(client, "folder", true).await?;
@@ -71,14 +79,10 @@ pub async fn carry_over(
 
 /// Says why the messages and rows of the old store cannot be carried over.
 async fn obstacle(
-    client: &impl Client<Error: Error + Sync + 'static>,
+    state: &RestorePreview,
     old: &dyn Store,
     last_backup: Option<Timestamp>,
 ) -> Result<Option<&'static str>> {
-    let state = client
-        .call(PreviewRestore::call(Release::fields()))
-        .await?
-        .data;
     // A restore of version 0.4 did not note the time of its backup in the folder.
     let was_restored = old.row(&last_restore_row_key()).await?.is_some();
     let is_older = |ApiTime(backup): ApiTime| {

@@ -5,9 +5,10 @@ use clap::Args;
 use serde_json::json;
 use zajil_contract::operations::{
     BatchConfirmation, ConfirmRestoredBatch, PreviewRestore, Release, ReleasePlan, ReleaseRestore,
-    UnconfirmedBatch,
+    RestorePreview, UnconfirmedBatch,
 };
 use zajil_contract::route::Fields;
+use zajil_contract::words::BatchState;
 use zajil_model::id::BatchId;
 use zajil_node_cli::client::{Client, NodeOptions};
 use zajil_node_cli::command::connect;
@@ -23,7 +24,14 @@ const COLUMNS: &[Column<UnconfirmedBatch>] = &[
     ("name", |batch| shown(&batch.name)),
     ("state", |batch| shown(&batch.state)),
     ("start", |batch| shown_time(batch.start_at)),
-    ("may have left", |batch| shown(&batch.due)),
+    ("may have left", |batch| {
+        // Scripts expect a number.
+        if is_uncounted(batch) && output::is_terminal() {
+            "unknown".to_owned()
+        } else {
+            shown(&batch.due)
+        }
+    }),
     ("kept", |batch| shown(&batch.kept)),
     ("note", |batch| {
         shown(&batch.retried.then_some("was retried"))
@@ -42,6 +50,9 @@ const BEFORE_RELEASE: &str = "A campaign that was scheduled to start while the n
     To send it, run this BEFORE the release:\n  \
     zajil restore confirm ID --resend\n";
 
+const IMPORTED: &str = "The data was imported. If the old node has not run since the export, \
+    nothing is missing, and --resend sends the waiting messages only once.";
+
 #[derive(Args, Debug)]
 pub struct ReleaseArgs {
     /// Node to connect to.
@@ -55,8 +66,8 @@ pub struct ReleaseArgs {
     /// anything.
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask for confirmation of --resend, and allow sending even if `zajil restore
-    /// carry-over` has not finished.
+    /// Do not ask for confirmation, and allow sending even if `zajil restore carry-over` has not
+    /// finished.
     #[arg(long, short)]
     yes: bool,
 }
@@ -98,7 +109,11 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
         Vec::from_iter(sources.map(|(name, _)| name.as_str()))
     });
     if is_held && !target.json {
-        eprintln!("{}", what_is_missing(state.backup_at, &complete));
+        if state.imported && state.carried_over.is_empty() {
+            eprintln!("{IMPORTED}");
+        } else {
+            eprintln!("{}", what_is_missing(state.backup_at, &complete));
+        }
     }
     ensure!(
         !is_held || yes || incomplete.is_empty() || complete.contains(&"folder"),
@@ -107,20 +122,17 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
     );
     let (mut result, mut plan) = (preview.json(), state.plan.clone());
     if !dry_run {
-        let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
-        let is_asked = resend && !yes && !target.json && repeated > 0 && input::has_person();
-        let question = format!("Send {repeated} messages that people may have received already?");
-        ensure!(
-            !is_asked || input::confirm(&question)?,
-            "nothing was released"
-        );
+        let may_ask = !yes && !target.json && input::has_person();
+        if let Some(question) = question(state, resend).filter(|_| may_ask) {
+            ensure!(input::confirm(&question)?, "nothing was released");
+        }
         let released = client.call(ReleaseRestore::call(body)).await?;
         let now = json!({ "held": false, "waiting": resend.then_some(&state.waiting) });
         result = output::merged(output::merged(result, released.json()), now);
         plan = released.data.plan;
     }
-    for limit in plan.iter().flat_map(|plan| &plan.unknown_limits) {
-        output::warning(&limit.message);
+    if let Some(plan) = &plan {
+        warn(plan, !dry_run && !resend);
     }
     let mut text = describe(plan.as_ref(), is_held && dry_run);
     if let Some(plan) = plan.filter(|_| dry_run) {
@@ -151,10 +163,72 @@ pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()
     )?)
 }
 
+/// Returns what a person is asked before the release repeats messages, or gives up some that were
+/// probably never sent.
+fn question(state: &RestorePreview, resend: bool) -> Option<String> {
+    let plan = state.plan.as_ref();
+    if resend {
+        let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
+        return (repeated > 0)
+            .then(|| format!("Send {repeated} messages that people may have received already?"));
+    }
+    let (unknown, scheduled) = (plan?.tally.unknown, ids_where(plan?, has_missed_start));
+    if state.imported && unknown > 0 {
+        return Some(format!(
+            "Without --resend, {unknown} waiting messages are not sent. Release anyway?"
+        ));
+    }
+    scheduled.map(|ids| {
+        format!(
+            "These campaigns were scheduled to start after the backup: {ids}.\n\
+             {BEFORE_RELEASE}Release without sending them?"
+        )
+    })
+}
+
+fn warn(plan: &ReleasePlan, has_settled: bool) {
+    for limit in &plan.unknown_limits {
+        output::warning(&limit.message);
+    }
+    if let Some(ids) = ids_where(plan, is_uncounted) {
+        output::warning(&format!(
+            "the backup cannot show whether somebody started or resumed these campaigns later, so \
+             all of their messages may have been sent: {ids}"
+        ));
+    }
+    if let Some(ids) = ids_where(plan, has_missed_start).filter(|_| has_settled) {
+        output::warning(&format!(
+            "these campaigns were scheduled to start after the backup, so their messages are now \
+             unknown: {ids}. If the node was down by then, send them with \
+             `zajil restore confirm ID` and `zajil campaign retry ID --reason unknown`"
+        ));
+    }
+}
+
+fn ids_where(plan: &ReleasePlan, is_wanted: fn(&UnconfirmedBatch) -> bool) -> Option<String> {
+    let wanted = plan.batches.iter().filter(|batch| is_wanted(batch));
+    let ids = Vec::from_iter(wanted.map(|batch| batch.id));
+    (!ids.is_empty()).then(|| shown(&ids))
+}
+
+/// Whether only a command can have made the batch send, of which the backup knows nothing.
+const fn is_uncounted(batch: &UnconfirmedBatch) -> bool {
+    batch.due == 0 && matches!(batch.state, BatchState::Draft | BatchState::Paused)
+}
+
+/// Whether the batch was scheduled to start between the backup and the restore.
+const fn has_missed_start(batch: &UnconfirmedBatch) -> bool {
+    batch.due > 0 && matches!(batch.state, BatchState::Draft)
+}
+
 fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
     let tally = plan.map(|plan| plan.tally);
+    let mut settled = shown(&tally.map(|tally| tally.unknown));
+    if output::is_terminal() && tally.is_some_and(|tally| tally.unknown > 0) {
+        settled.push_str(" (marked unknown and not sent, because they may have been sent already)");
+    }
     let figures = output::aligned(&[
-        ("settled", shown(&tally.map(|tally| tally.unknown))),
+        ("settled", settled),
         ("to send", shown(&tally.map(|tally| tally.to_send))),
         ("people", shown(&tally.map(|tally| tally.people))),
         ("repeats", shown(&tally.map(|tally| tally.repeated))),
@@ -166,5 +240,34 @@ fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
             output::table(&plan.batches, COLUMNS)
         ),
         None => figures,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Has one batch, whose five rows become unknown.
+    fn preview(state: &str, imported: bool) -> RestorePreview {
+        let batch = json!({
+            "id": 7, "account_id": 1, "name": "sale", "state": state,
+            "due": 5, "kept": 0, "retried": false,
+        });
+        let preview = json!({
+            "held": true, "imported": imported, "carried_over": {},
+            "waiting": { "messages": 5, "people": 5 },
+            "plan": { "unknown": 5, "to_send": 0, "people": 0, "repeated": 0, "batches": [batch] },
+        });
+        serde_json::from_value(preview).unwrap()
+    }
+
+    #[test]
+    fn release_asks_before_it_gives_up_unsent_messages() {
+        let asked = |state, imported| question(&preview(state, imported), false);
+
+        assert!(asked("draft", false).unwrap().contains("backup: 7."));
+        assert!(asked("running", true).unwrap().contains("5 waiting"));
+        assert_eq!(asked("running", false), None);
+        assert_eq!(question(&preview("draft", true), true), None);
     }
 }

@@ -8,7 +8,7 @@
 //! ```
 
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::io::{BufWriter, Write};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
@@ -48,9 +48,6 @@ pub(super) const END: u8 = 5;
 
 /// Approximate size of a frame. Limits the memory for a copy.
 const FRAME_BYTES: usize = 1 << 20;
-
-/// Maximum size of a frame. A larger length means that the file is damaged.
-pub(super) const FRAME_LIMIT: usize = 64 << 20;
 
 struct Frames<'a> {
     out: BufWriter<File>,
@@ -185,46 +182,4 @@ fn copy_log(shared: &StoreInner, frames: &mut Frames<'_>) -> Result<(), StoreErr
         }
     }
     Ok(())
-}
-
-pub(super) struct FrameReader {
-    input: BufReader<File>,
-    pub(super) count: u64,
-}
-
-impl FrameReader {
-    /// Opens a backup. Returns its version, or `None` if the file is not a backup.
-    pub(super) fn begin(file: File) -> io::Result<(Self, Option<u32>)> {
-        let mut input = BufReader::new(file);
-        let mut magic = [0; 12];
-        let version = match input.read_exact(&mut magic) {
-            Ok(()) if magic.starts_with(MAGIC) => Some(u32::from_le_bytes([
-                magic[8], magic[9], magic[10], magic[11],
-            ])),
-            Ok(()) => None,
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => None,
-            Err(error) => return Err(error),
-        };
-        Ok((Self { input, count: 0 }, version))
-    }
-
-    /// Returns the next frame. Damage causes an error of kind `InvalidData` or `UnexpectedEof`.
-    pub(super) fn next(&mut self) -> io::Result<(u8, Vec<u8>)> {
-        let mut head = [0; 5];
-        self.input.read_exact(&mut head)?;
-        let length = u32::from_le_bytes([head[1], head[2], head[3], head[4]]) as usize;
-        if length > FRAME_LIMIT {
-            return Err(io::ErrorKind::InvalidData.into());
-        }
-        let mut bytes = vec![0; length];
-        self.input.read_exact(&mut bytes)?;
-        let mut crc = [0; 4];
-        self.input.read_exact(&mut crc)?;
-        let computed = crc32c::crc32c_append(crc32c::crc32c(&head[..1]), &bytes);
-        if computed != u32::from_le_bytes(crc) {
-            return Err(io::ErrorKind::InvalidData.into());
-        }
-        self.count += 1;
-        Ok((head[0], bytes))
-    }
 }

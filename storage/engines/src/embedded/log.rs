@@ -35,6 +35,7 @@ pub use committer::{
 pub use config::{Failpoints, GroupWritten, LogConfig, OnFatal, OnGroup};
 pub use error::LogError;
 pub use record::RECORD_OVERHEAD;
+pub(super) use recovery::LogCheck;
 pub use recovery::ReplayError;
 pub(super) use segment::segment_name;
 pub use segment::{Disk, LogIo};

@@ -10,18 +10,19 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::transfer::{backup_time_row_key, restore_marks, time_of_mark};
 use zajil_storage::{Entry, RowStore, StoreError};
 
-use super::backup::{BYTES, END, FrameReader, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION};
+use super::backup::VERSION;
+use super::backup_reader::{BackupReader, Frame};
 use super::call::ReplyTo;
 use super::fjall_kv::FjallKv;
-use super::log::{Failpoints, segment_name};
+use super::log::{Failpoints, LogError, segment_name};
 use super::open::{LOG, OpenError, PROJECTION};
 use super::redo_file::STEP_WRITES;
 use super::{EmbeddedConfig, EmbeddedStore, last_backup, projector};
-use crate::codec::{self, varint::Reader};
-use crate::kv::{Kv, KvWrite, read_space};
+use crate::codec;
+use crate::kv::Kv;
 use crate::staged::{StageError, StagedFolder};
 
-/// The backup was not restored. The target directory is unchanged.
+/// The backup cannot be restored or is not intact. The target directory is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// The target directory is not empty or cannot be created.
@@ -38,6 +39,12 @@ pub enum RestoreError {
         frame: u64,
         detail: String,
     },
+    /// The file is as it was written, but the log of its store was damaged.
+    #[error(
+        "the backup contains unreadable data, so check the disk of the node that made it, and \
+         keep your earlier backups: {0}"
+    )]
+    DamagedLog(#[from] LogError),
     #[error("cannot {operation} {}: {source}", path.display())]
     Io {
         operation: &'static str,
@@ -53,7 +60,7 @@ pub enum RestoreError {
     Refused(String),
 }
 
-fn failed<'a>(
+pub(super) fn failed<'a>(
     operation: &'static str,
     path: &'a Path,
 ) -> impl FnOnce(io::Error) -> RestoreError + use<'a> {
@@ -99,13 +106,7 @@ pub fn restore(
 
 /// Writes the projection and the log. Returns the size of a segment.
 fn build(file: &Path, part: &Path) -> Result<u64, RestoreError> {
-    let input = File::open(file).map_err(failed("open", file))?;
-    let (mut frames, version) = FrameReader::begin(input).map_err(failed("read", file))?;
-    match version {
-        None => return Err(RestoreError::NotABackup(file.to_owned())),
-        Some(VERSION) => {}
-        Some(version) => return Err(RestoreError::Version { version }),
-    }
+    let mut frames = BackupReader::open(file)?;
     let log = part.join(LOG);
     fs::create_dir(&log).map_err(failed("create", &log))?;
     let kv = FjallKv::open(
@@ -119,29 +120,12 @@ fn build(file: &Path, part: &Path) -> Result<u64, RestoreError> {
         size: 0,
         open: None,
     };
-    loop {
-        let frame = frames.count;
-        let damaged = |detail: &str| RestoreError::Damaged {
-            frame,
-            detail: detail.to_owned(),
-        };
-        let (kind, bytes) = frames.next().map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => damaged("the file ends early"),
-            io::ErrorKind::InvalidData => damaged("the checksum is wrong"),
-            _ => failed("read", file)(error),
-        })?;
-        match kind {
-            PAIRS => kv.commit(pairs(&bytes)?)?,
-            SEGMENT_SIZE => {
-                segments.size =
-                    number(&bytes).ok_or_else(|| damaged("the segment size is missing"))?
-            }
-            SEGMENT => segments
-                .begin(number(&bytes).ok_or_else(|| damaged("the segment number is missing"))?)?,
-            BYTES => segments.put(&bytes)?,
-            END if number(&bytes) == Some(frame) => break,
-            END => return Err(damaged("frames are missing")),
-            _ => return Err(damaged("the frame kind is unknown")),
+    while let Some(frame) = frames.next_frame()? {
+        match frame {
+            Frame::Pairs(pairs) => kv.commit(pairs)?,
+            Frame::SegmentSize(size) => segments.size = size,
+            Frame::Segment(number) => segments.begin(number)?,
+            Frame::Bytes(bytes) => segments.put(&bytes)?,
         }
     }
     segments.finish()?;
@@ -149,25 +133,6 @@ fn build(file: &Path, part: &Path) -> Result<u64, RestoreError> {
         .and_then(|dir| dir.sync_all())
         .map_err(failed("sync the directory", &log))?;
     Ok(segments.size)
-}
-
-fn number(bytes: &[u8]) -> Option<u64> {
-    bytes.try_into().ok().map(u64::from_le_bytes)
-}
-
-fn pairs(bytes: &[u8]) -> Result<Vec<KvWrite>, StoreError> {
-    let mut reader = Reader::new("backup", bytes);
-    let space = read_space(&mut reader)?;
-    let mut writes = Vec::new();
-    while !reader.is_empty() {
-        let (key, value) = (reader.bytes()?.to_vec(), reader.bytes()?.to_vec());
-        writes.push(KvWrite {
-            space,
-            key,
-            value: Some(value),
-        });
-    }
-    Ok(writes)
 }
 
 /// Writes log segments. The rest of each segment is filled with zeros.

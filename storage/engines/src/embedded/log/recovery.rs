@@ -67,17 +67,7 @@ pub(super) fn recover(
     let at = segments
         .binary_search(&first)
         .map_err(|_| LogError::Missing(start))?;
-    let mut replay = LogReplay {
-        dir,
-        start,
-        on_record,
-        next_group: (first == FIRST_NUMBER).then_some(0),
-        next_record: (first == FIRST_NUMBER).then_some(0),
-        tail: None,
-        stop: None,
-        ready: Vec::new(),
-        recovery: Recovery::default(),
-    };
+    let mut replay = LogReplay::new(dir, start, (first == FIRST_NUMBER).then_some(0), on_record);
     let mut bytes = vec![0; usize::try_from(segment_bytes).expect("a segment fits in memory")];
     let mut store = None;
     for &number in &segments[at..] {
@@ -98,7 +88,65 @@ pub(super) fn recover(
     replay.finish(first)
 }
 
-impl<F: FnMut(Lsn, u8, &[u8]) -> Result<(), ReplayError>> LogReplay<'_, F> {
+type CheckRecord = fn(Lsn, u8, &[u8]) -> Result<(), ReplayError>;
+
+/// Checks a copy of a log, segment by segment. A copy has only durable groups, so none may be torn.
+pub(crate) struct LogCheck(LogReplay<'static, CheckRecord>);
+
+impl LogCheck {
+    pub(crate) fn new(on_record: CheckRecord) -> Self {
+        Self(LogReplay::new(Path::new(""), Lsn::ZERO, None, on_record))
+    }
+
+    /// Checks a segment of `size` bytes that begins with `copied`, and has zeros after that.
+    pub(crate) fn segment(
+        &mut self,
+        number: u64,
+        copied: &[u8],
+        size: usize,
+    ) -> Result<(), LogError> {
+        let path = PathBuf::from(segment_name(number));
+        let header = SegmentHeader::read(&path, copied, number, size as u64)?;
+        let mut bytes = vec![0; size.max(copied.len())];
+        bytes[..copied.len()].copy_from_slice(copied);
+        self.0.segment(header, &path, &bytes)
+    }
+
+    /// Also checks that the groups reach the end of the copy.
+    pub(crate) fn last_segment(
+        mut self,
+        number: u64,
+        copied: &[u8],
+        size: usize,
+    ) -> Result<(), LogError> {
+        self.segment(number, copied, size)?;
+        match self.0.tail {
+            Some((tail, end)) if tail.number == number && end >= copied.len() as u64 => Ok(()),
+            _ => Err(self.0.hole(
+                Path::new(&segment_name(number)),
+                FIRST,
+                "the last group is damaged",
+            )),
+        }
+    }
+}
+
+impl<'a, F: FnMut(Lsn, u8, &[u8]) -> Result<(), ReplayError>> LogReplay<'a, F> {
+    /// `first` is the number of the first group and of the first record, if that is known.
+    fn new(dir: &'a Path, start: Lsn, first: Option<u64>, on_record: F) -> Self {
+        Self {
+            dir,
+            start,
+            on_record,
+            next_group: first,
+            next_record: first,
+            tail: None,
+            stop: None,
+            ready: Vec::new(),
+            recovery: Recovery::default(),
+        }
+    }
+
     fn segment(
         &mut self,
         header: SegmentHeader,

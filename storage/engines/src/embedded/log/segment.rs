@@ -26,6 +26,9 @@ pub(super) const FIRST_NUMBER: u64 = 1;
 /// Name of the file that is being filled with zeros.
 pub(super) const PREPARING: &str = "preparing.seg";
 
+/// Size of a segment header: five words and their checksum.
+const HEADER_BYTES: usize = 44;
+
 /// "ZAJILLG" and the version of the layout.
 const MAGIC: u64 = u64::from_le_bytes(*b"ZAJILLG\x01");
 
@@ -166,26 +169,33 @@ impl SegmentHeader {
     pub(super) fn open(dir: &Path, number: u64, size: u64) -> Result<(Self, File), LogError> {
         let path = dir.join(segment_name(number));
         let file = File::open(&path).map_err(LogError::io("open", &path))?;
-        let mut page = [0; 44];
-        let corrupt = |detail: String| LogError::Corrupt {
-            file: path.clone(),
-            offset: 0,
-            detail,
-        };
+        let mut page = [0; HEADER_BYTES];
         let length = file
             .metadata()
             .map_err(LogError::io("read the size of", &path))?
             .len();
         if length != size {
-            return Err(corrupt(format!(
-                "the file has {length} bytes instead of {size}"
-            )));
+            return Err(corrupt(
+                &path,
+                format!("the file has {length} bytes instead of {size}"),
+            ));
         }
         file.read_exact_at(&mut page, 0)
             .map_err(LogError::io("read", &path))?;
-        let word = |index: usize| u64_at(&page, index * 8);
-        if crc32c::crc32c(&page[..40]) != u32_at(&page, 40) || word(0) != MAGIC {
-            return Err(corrupt("the segment header is missing or damaged".into()));
+        Ok((Self::read(&path, &page, number, size)?, file))
+    }
+
+    /// Checks the header at the start of `page`. `path` names the segment in errors.
+    pub(super) fn read(path: &Path, page: &[u8], number: u64, size: u64) -> Result<Self, LogError> {
+        let word = |index: usize| u64_at(page, index * 8);
+        if page.len() < HEADER_BYTES
+            || crc32c::crc32c(&page[..40]) != u32_at(page, 40)
+            || word(0) != MAGIC
+        {
+            return Err(corrupt(
+                path,
+                "the segment header is missing or damaged".into(),
+            ));
         }
         let header = Self {
             number: word(1),
@@ -194,12 +204,20 @@ impl SegmentHeader {
             salt: word(4),
         };
         if (header.number, header.segment_bytes) != (number, size) {
-            return Err(corrupt(format!(
-                "the file is segment {} of another log",
-                header.number
-            )));
+            return Err(corrupt(
+                path,
+                format!("the file is segment {} of another log", header.number),
+            ));
         }
-        Ok((header, file))
+        Ok(header)
+    }
+}
+
+fn corrupt(path: &Path, detail: String) -> LogError {
+    LogError::Corrupt {
+        file: path.to_owned(),
+        offset: 0,
+        detail,
     }
 }
 

@@ -31,6 +31,7 @@ const MARK: char = '\'';
 #[derive(Debug)]
 pub struct ExcelCsv {
     text: String,
+    delimiter: char,
 }
 
 impl Default for ExcelCsv {
@@ -46,14 +47,27 @@ impl ExcelCsv {
     pub fn new() -> Self {
         Self {
             text: "\u{FEFF}".into(),
+            delimiter: ',',
+        }
+    }
+
+    /// Starts a file for the Excel of a country that writes decimals with a comma.
+    #[must_use]
+    pub fn with_semicolons() -> Self {
+        Self {
+            delimiter: ';',
+            ..Self::new()
         }
     }
 
     pub fn write_row<T: AsRef<str>>(&mut self, cells: impl IntoIterator<Item = T>) {
         for (column, cell) in cells.into_iter().enumerate() {
             let cell = cell.as_ref();
-            self.text.push_str(if column > 0 { ",\"" } else { "\"" });
-            if is_marked(cell) {
+            self.text.extend((column > 0).then_some(self.delimiter));
+            self.text.push('"');
+            // Where the comma stands before decimals, 1.5 would become the first of May.
+            let is_understood = self.delimiter == ',' && is_decimal(cell);
+            if may_be_marked(cell) && !is_understood {
                 self.text.push(MARK);
             }
             self.text.push_str(&cell.replace('"', "\"\""));
@@ -67,6 +81,15 @@ impl ExcelCsv {
     pub fn take(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.text).into_bytes()
     }
+}
+
+/// Returns whether a text needs a mark with at least one of the delimiters.
+fn may_be_marked(text: &str) -> bool {
+    is_marked(text) || is_decimal(text.trim_start_matches(MARK))
+}
+
+fn is_decimal(text: &str) -> bool {
+    text.contains('.') && is_plain_number(text.trim_matches(' '))
 }
 
 /// Returns whether a text needs a mark. A text such as `'-5`, which already begins with one, gets a
@@ -125,7 +148,7 @@ fn is_iso_time(text: &str) -> bool {
 /// Removes the mark that [`ExcelCsv`] or another export put in front of a text.
 pub(crate) fn without_mark(text: &str) -> &str {
     match text.strip_prefix(MARK) {
-        Some(rest) if is_marked(rest) => rest,
+        Some(rest) if may_be_marked(rest) => rest,
         _ => text,
     }
 }

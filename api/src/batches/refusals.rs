@@ -87,8 +87,9 @@ impl RefusedRows {
 }
 
 pub(super) async fn get_batch_refusals(call: &Call<GetBatchRefusals>) -> Answer<Reply<File>> {
-    let csv = CsvText::new(call.query.format);
-    let batch = super::find_record(call, call.id).await?.id;
+    let record = super::find_record(call, call.id).await?;
+    let csv = CsvText::new(call.query.format, record.text.list_language.as_deref());
+    let batch = record.id;
     call.changed(batch, Some("refused.csv".to_owned()));
     let rows = RefusedRows {
         api: call.api.clone(),

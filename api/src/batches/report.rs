@@ -62,7 +62,8 @@ enum Messages {
 
 impl Report {
     async fn open(call: &Call<GetBatchReport>, batch: &BatchRecord) -> Answer<Self> {
-        let (query, csv) = (&call.query, CsvText::new(call.query.format));
+        let query = &call.query;
+        let csv = CsvText::new(query.format, batch.text.list_language.as_deref());
         let has_list_order = query.order.or(query.columns).is_some();
         let (batches, mut cells) = (call.batches(), None);
         if query.columns.is_some() {
@@ -97,7 +98,13 @@ impl Report {
         Ok(Self {
             messages,
             has_all_messages: false,
-            declined: DeclinedLines::open(batches, batch).await?,
+            declined: DeclinedLines::open(
+                batches,
+                batch,
+                query.left_out == Some(true),
+                query.status,
+            )
+            .await?,
             outcomes: OutcomeColumns::new(members.unwrap_or(std::slice::from_ref(batch)), zone),
             campaign,
             status: query.status,

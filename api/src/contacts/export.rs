@@ -37,7 +37,7 @@ pub(super) async fn export_contacts(call: &Call<ExportContacts>) -> Answer<Reply
         columns: call.directory().contact_columns(call.account).await?,
         groups: call.directory().contact_groups(call.account).await?,
         before: None,
-        csv: CsvText::new(Some(ForExcel)),
+        csv: CsvText::new(Some(ForExcel::Commas), None),
     };
     call.changed(
         "contacts.csv",

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use zajil_contract::batches::ForExcel;
-use zajil_lists::ExcelCsv;
+use zajil_lists::{ExcelCsv, Language};
 
 use crate::response::StreamError;
 
@@ -16,10 +16,13 @@ pub(crate) enum CsvText {
 
 impl CsvText {
     /// Begins a text in the format that the query names.
-    pub(crate) fn new(format: Option<ForExcel>) -> Self {
+    pub(crate) fn new(format: Option<ForExcel>, language: Option<&str>) -> Self {
+        let has_decimal_comma = Language::stored(language).has_decimal_comma();
         match format {
             None => Self::Plain(plain()),
-            Some(ForExcel) => Self::Excel(ExcelCsv::new()),
+            Some(ForExcel::Semicolons) => Self::Excel(ExcelCsv::with_semicolons()),
+            Some(ForExcel::Local) if has_decimal_comma => Self::Excel(ExcelCsv::with_semicolons()),
+            Some(ForExcel::Commas | ForExcel::Local) => Self::Excel(ExcelCsv::new()),
         }
     }
 

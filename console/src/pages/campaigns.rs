@@ -73,8 +73,9 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 pub(crate) async fn report(visit: &Visit) -> Outcome {
     let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
     let call = || {
-        let call = GetBatchReport::call(campaign.batch.batch.id).format("excel");
-        call.with_attempts(campaign.is_merged.then_some(true))
+        let call = GetBatchReport::call(campaign.batch.batch.id).format("excel_local");
+        call.left_out(true)
+            .with_attempts(campaign.is_merged.then_some(true))
     };
     for (columns, zone) in [
         ("list", visit.zone_name()),
@@ -94,7 +95,7 @@ pub(crate) async fn report(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
-    let call = GetBatchRefusals::call(&visit.id).format("excel");
+    let call = GetBatchRefusals::call(&visit.id).format("excel_local");
     let (reader, mut head) = (visit.with_form(Form::parse(b"")), visit.head.clone());
     // Spreadsheets may show the marks of direction as boxes.
     let say = move |cause: &Cause| reader.say(cause).replace(['\u{2068}', '\u{2069}'], "");

@@ -41,6 +41,12 @@ impl Language {
         first.filter(|known| !known.id.starts_with("en-"))
     }
 
+    /// Whether decimals follow a comma. Excel then expects semicolons between the cells of a CSV.
+    #[must_use]
+    pub fn has_decimal_comma(self) -> bool {
+        self.separators().0 == ","
+    }
+
     /// Shows a number that has no format.
     pub(crate) fn number(self, value: f64) -> String {
         let text = plain_number(value);

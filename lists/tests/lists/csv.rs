@@ -149,6 +149,22 @@ fn list_without_rows_is_read() {
 }
 
 #[test]
+fn export_with_semicolons_protects_decimals_and_is_read_again() {
+    let [commas, semicolons] = [ExcelCsv::new(), ExcelCsv::with_semicolons()].map(|mut csv| {
+        csv.write_row(["phone", "size", "note"]);
+        csv.write_row(["+966501110001", "1.5", "'2.5"]);
+        String::from_utf8(csv.take()).unwrap()
+    });
+
+    assert!(commas.ends_with(",\"1.5\",\"''2.5\"\r\n"), "{commas}");
+    assert!(
+        semicolons.ends_with(";\"'1.5\";\"''2.5\"\r\n"),
+        "{semicolons}"
+    );
+    assert_eq!(rows(semicolons.as_str()), rows(commas.as_str()));
+}
+
+#[test]
 fn exports_keep_formulas_and_numbers_as_texts() {
     let mut csv = ExcelCsv::new();
     csv.write_row(["+966501110001", "=1+1", "'-5", "a \"b\"", "it's"]);

@@ -1,12 +1,13 @@
 //! The names of commands and options, their released spellings, and names in place of ids.
 
 use std::path::Path;
+use std::process::Command;
 
 use clap::Parser;
 use serde_json::Value;
 use zajil_node::cli::Cli;
 
-use super::process::{Running, result, run, stderr, zajil};
+use super::process::{Running, result, run, stderr, stdout, zajil};
 
 /// A released spelling, and today's spelling.
 const SPELLINGS: &str = "\
@@ -22,6 +23,9 @@ suppression remove +1 = opt-out delete +1
 contact add +1 = contact create +1
 contact set 1 --number +1 = contact update 1 --phone +1
 contact remove 1 = contact delete 1
+template channel edit a --number b = template channel update a --number b
+key delete 1 = key revoke 1
+number set a --rate 1/s = number update a --rate 1/s
 template add a b = template create a b
 template channel --instance a = template channel --number a
 template channel show a --instance b = template channel show a --number b
@@ -41,13 +45,13 @@ webhook update 1 --skip-batch-statuses = webhook update 1 --skip-campaign-status
 const SARA: &str = "+966501234567";
 
 /// A node with the list `guests.csv`, in which one row is repeated.
-struct Shop {
+pub(crate) struct Shop {
     _node: Running,
     folder: tempfile::TempDir,
 }
 
 impl Shop {
-    fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let list = format!("phone,seat\n{SARA},1\n{SARA},1\n{SARA},2\n");
         std::fs::write(folder.path().join("guests.csv"), list).expect("it is writable");
@@ -57,26 +61,38 @@ impl Shop {
         }
     }
 
-    fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.folder.path()
     }
 
-    fn json(&self, line: &str) -> Value {
+    pub(crate) fn json(&self, line: &str) -> Value {
         result(self.path(), &Vec::from_iter(line.split(' ')))
     }
 
-    fn text(&self, line: &str) -> String {
+    pub(crate) fn text(&self, line: &str) -> String {
         zajil(self.path(), &Vec::from_iter(line.split(' ')))
     }
 
+    /// Returns what a command prints on a terminal, which `script` of util-linux provides.
+    pub(crate) fn screen(&self, line: &str) -> String {
+        let command = format!("'{}' {line}", env!("CARGO_BIN_EXE_zajil"));
+        let mut script = Command::new("script");
+        script
+            .args(["-qec", &command, "/dev/null"])
+            .current_dir(self.path());
+        let output = script.output().expect("install `script` of util-linux");
+        assert!(output.status.success(), "{output:?}");
+        stdout(&output).replace('\r', "")
+    }
+
     #[track_caller]
-    fn assert_fails(&self, line: &str, code: i32, reason: &str) {
+    pub(crate) fn assert_fails(&self, line: &str, code: i32, reason: &str) {
         let output = run(self.path(), &Vec::from_iter(line.split(' ')));
         assert_eq!(output.status.code(), Some(code), "{output:?}");
         assert!(stderr(&output).contains(reason), "{output:?}");
     }
 
-    fn draft(&self, options: &str) -> Value {
+    pub(crate) fn draft(&self, options: &str) -> Value {
         self.json(&format!(
             "campaign send guests.csv --number my-instance --draft {options}"
         ))

@@ -16,8 +16,8 @@ const EVERYDAY: &str = "serve,status,audit,backup,restore,check,key ,person ,web
     message send,message show,message list,message replies,message cancel,media upload,campaign ,\
     contact list,contact show,contact create,contact import,contact update,contact delete,\
     contact group create,contact group add,opt-out list,opt-out create,opt-out import,\
-    opt-out delete,template list,template show,template create,template channel list,\
-    template channel create,account create,account update,user create";
+    opt-out delete,template list,template show,template create,template sync,\
+    template update,account create,account update,user create";
 
 /// Placeholders of suggestions, and values that their options accept. Other ones are plain text.
 const PLACEHOLDERS: [(&str, &str); 7] = [
@@ -103,7 +103,10 @@ fn root() -> PathBuf {
 /// Returns the name and the examples of each subcommand, at any depth.
 fn commands(parent: &Command, prefix: &str) -> Vec<(String, Vec<String>)> {
     let mut all = Vec::new();
-    for command in parent.get_subcommands() {
+    for command in parent
+        .get_subcommands()
+        .filter(|inner| !inner.is_hide_set())
+    {
         let name = format!("{prefix}{}", command.get_name());
         let help = command.get_after_help().map(ToString::to_string);
         let help = help.unwrap_or_default().replace("\\\n", "");

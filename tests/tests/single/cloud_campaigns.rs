@@ -152,9 +152,7 @@ async fn refused_token_is_named_and_repaired() -> Result<()> {
         "{shown}"
     );
     assert!(
-        wait["remedy"]
-            .to_string()
-            .contains("zajil instance secrets"),
+        wait["remedy"].to_string().contains("zajil number update"),
         "{wait}"
     );
     let blocked = r#"zajil_instances_blocked{reason="invalid_token"}"#;

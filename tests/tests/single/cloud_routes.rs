@@ -138,7 +138,7 @@ async fn message_waits_until_the_account_has_joined() -> Result<()> {
     assert_eq!(answers(&scenario), ["131063", "134102"]);
 
     set_up(&scenario, closed(true)).await;
-    let advised = "template channel list --number cloud-0 --sync";
+    let advised = "template sync --number cloud-0";
     scenario.run_command(advised, &[]).await?;
 
     scenario.customer.await_read(id, seconds(20)).await;

@@ -7,9 +7,14 @@ use crate::json::JsonValue;
 use crate::validate::field;
 use crate::validate::typed::FromValue;
 
-/// The value `excel` of the parameter `format`.
+/// The values of the parameter `format`.
 #[derive(Clone, Copy, Debug)]
-pub struct ForExcel;
+pub enum ForExcel {
+    Commas,
+    Semicolons,
+    /// Whichever Excel expects in the language of the list.
+    Local,
+}
 
 /// The value `list` of the parameters `order` and `columns`: as in the uploaded list.
 #[derive(Clone, Copy, Debug)]
@@ -17,7 +22,12 @@ pub struct AsInList;
 
 impl FromValue for ForExcel {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(&[("excel", Self)])(value).map_err(|_| problem::format_not_excel())
+        field::choice(&[
+            ("excel", Self::Commas),
+            ("excel_semicolon", Self::Semicolons),
+            ("excel_local", Self::Local),
+        ])(value)
+        .map_err(|_| problem::format_not_excel())
     }
 }
 

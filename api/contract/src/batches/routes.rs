@@ -20,6 +20,9 @@ use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, File, Grant, about, routes};
 use crate::validate::typed::read_strictly;
 
+const FORMAT: &str = "`excel` for a file that spreadsheets show correctly, `excel_semicolon` for \
+    one with semicolons, or `excel_local` to choose between them by the batch's `list_language`";
+
 const WITH_ATTEMPTS: &str = "Whether to include its retries and follow-ups. Each row then counts \
     once, with its best outcome. This reads all rows, so do not poll it";
 
@@ -346,15 +349,18 @@ routes! {
         audit: BatchDownloaded,
         path: [id: BatchId],
         query: [
-            format: ForExcel = "`excel` for a file that spreadsheets show correctly",
+            format: ForExcel = (FORMAT),
             status: Status = "Only messages with this status",
             order: AsInList = "`list` for the order of the list. Default: newest first",
             columns: AsInList = "`list` to add the columns of the list, and to use its order",
             time_zone: Zone = "An IANA zone, for local times that spreadsheets understand",
             with_attempts: bool = (WITH_ATTEMPTS),
+            left_out: bool = "Whether to add the rows that were left out, with the error \
+                `duplicate`, `excluded` or `opted_out`",
         ],
         query_rule: |_, form| {
-            let known = ["format", "status", "order", "columns", "time_zone", "with_attempts"];
+            let known =
+                ["format", "status", "order", "columns", "time_zone", "with_attempts", "left_out"];
             form.ignore_unknown(&known);
         },
         returns: File,
@@ -369,7 +375,7 @@ routes! {
         access: KeyOrUser(Grant::SEND, Viewer),
         audit: BatchDownloaded,
         path: [id: BatchId],
-        query: [format: ForExcel = "`excel` for a file that spreadsheets show correctly"],
+        query: [format: ForExcel = (FORMAT)],
         query_rule: |_, form| form.ignore_unknown(&["format"]),
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The refused rows."],

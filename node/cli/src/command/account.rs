@@ -96,7 +96,7 @@ pub enum AccountAction {
         "zajil account update --country SA --marketing-cap 2/7d",
         "zajil account update --hours 'sun-thu 09:00-21:00'",
     ]))]
-    #[command(name = "update", alias = "set")]
+    #[command(name = "update")]
     Set {
         /// Name or id of the account. Optional if there is only one.
         account: Option<String>,

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
-    AcceptBatchTemplate, BatchDetail, BatchSummary, CancelBatch, GetBatch, GetBatchRefusals,
-    GetBatchReport, ListBatches, PauseBatch, ResumeBatch, TemplateAcceptance,
+    AcceptBatchTemplate, BatchDetail, BatchSummary, GetBatch, GetBatchRefusals, GetBatchReport,
+    ListBatches, TemplateAcceptance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::words::BatchState;
@@ -17,7 +17,9 @@ use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
+use attempts::Control;
 
+mod attempts;
 mod audience;
 mod auto_pause;
 mod confirm;
@@ -102,6 +104,7 @@ pub enum BatchAction {
         /// Include the campaign's retries and follow-up campaigns. Each recipient in the list is
         /// counted once, with their best result. For example, if a message failed but its retry was
         /// delivered, the recipient counts as delivered.
+        /// This is the default on a terminal, for up to 100,000 messages.
         #[arg(long, conflicts_with = "follow")]
         with_attempts: bool,
     },
@@ -113,7 +116,7 @@ pub enum BatchAction {
         "zajil campaign update guests --rate 600/min",
         "zajil campaign update guests --start-at 2027-03-12T09:00:00+03:00",
     ]))]
-    #[command(name = "update", alias = "set")]
+    #[command(name = "update")]
     Set(Box<set::SetArgs>),
     /// Send a test message to up to five people, such as yourself. The message is filled in with
     /// the values from one row of the list.
@@ -193,6 +196,10 @@ pub enum BatchAction {
         /// cell is run as a formula.
         #[arg(long)]
         excel: bool,
+        /// Like --excel, but with semicolons between the cells. Use this if your Excel shows the
+        /// whole report in one column.
+        #[arg(long)]
+        semicolons: bool,
         /// Write the rows in the order of the uploaded list. Without this option, the newest
         /// message comes first.
         #[arg(long, conflicts_with = "refused")]
@@ -200,6 +207,10 @@ pub enum BatchAction {
         /// Add the columns of the uploaded list, and write the rows in the order of that list.
         #[arg(long, conflicts_with = "refused")]
         list_columns: bool,
+        /// Add the rows that became no message because they were duplicates, or because their
+        /// people were excluded or had opted out.
+        #[arg(long, conflicts_with = "refused")]
+        left_out: bool,
         /// Write times in this time zone, such as Asia/Riyadh, and in a format that spreadsheets
         /// understand.
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
@@ -216,6 +227,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
     let find = async |campaign: String| lookup::campaign(&client, &campaign).await;
+    let current = async |campaign: String| find(campaign).await?.current();
     match args.action {
         BatchAction::Send(args) => send::send(&client, *args, json).await,
         BatchAction::List => list(&client, json).await,
@@ -223,40 +235,36 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             campaign,
             follow: true,
             ..
-        } => progress::follow(&client, find(campaign).await?, json).await,
+        } => progress::follow(&client, current(campaign).await?, json).await,
         BatchAction::Show {
             campaign,
             with_attempts,
             ..
-        } => {
-            let id = find(campaign).await?;
-            let call = GetBatch::call(id).with_attempts(with_attempts.then_some(true));
-            show(&client, call, json).await
-        }
+        } => attempts::show(&client, &find(campaign).await?, with_attempts, json).await,
         BatchAction::Start {
             campaign,
             max_people,
-        } => start::run(&client, find(campaign).await?, max_people, json).await,
+        } => start::run(&client, current(campaign).await?, max_people, json).await,
         BatchAction::Set(args) => set::run(&client, *args, json).await,
         BatchAction::Test(args) => test_send::run(&client, args, json).await,
         BatchAction::Retry(args) => retry::run(&client, args, json).await,
         BatchAction::Pause { campaign } => {
-            show(&client, PauseBatch::call(find(campaign).await?), json).await
+            attempts::control(&client, &find(campaign).await?, Control::Pause, json).await
         }
         BatchAction::Resume { campaign } => {
-            show(&client, ResumeBatch::call(find(campaign).await?), json).await
+            attempts::control(&client, &find(campaign).await?, Control::Resume, json).await
         }
         BatchAction::AcceptTemplate { campaign, version } => {
             let body = TemplateAcceptance::fields().version(version);
             show(
                 &client,
-                AcceptBatchTemplate::call(find(campaign).await?, body),
+                AcceptBatchTemplate::call(current(campaign).await?, body),
                 json,
             )
             .await
         }
         BatchAction::Cancel { campaign } => {
-            show(&client, CancelBatch::call(find(campaign).await?), json).await
+            attempts::control(&client, &find(campaign).await?, Control::Cancel, json).await
         }
         BatchAction::Report {
             campaign,
@@ -264,13 +272,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             refused,
             status,
             excel,
+            semicolons,
             list_order,
             list_columns,
+            left_out,
             time_zone,
             with_attempts,
         } => {
-            let id = find(campaign).await?;
-            let (format, file) = (excel.then_some("excel"), file.as_deref());
+            let campaign = find(campaign).await?;
+            let (id, file) = (campaign.first, file.as_deref());
+            let with_attempts = with_attempts || campaign.has_retries();
+            let format = semicolons
+                .then_some("excel_semicolon")
+                .or(excel.then_some("excel"));
             if refused {
                 let call = GetBatchRefusals::call(id).format(format);
                 download(&client, call, file, Readers::Anybody).await
@@ -281,6 +295,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                     .order(list_order.then_some("list"))
                     .columns(list_columns.then_some("list"))
                     .time_zone(time_zone)
+                    .left_out(left_out.then_some(true))
                     .with_attempts(with_attempts.then_some(true));
                 download(&client, call, file, Readers::Anybody).await
             }
@@ -308,7 +323,23 @@ async fn list(client: &NodeClient, json: bool) -> Result<()> {
             row.detail = Some(reply.data);
         }
     }
-    Ok(output::print(&output::table(&rows, LIST_COLUMNS))?)
+    let mut columns = LIST_COLUMNS.to_vec();
+    if output::is_terminal() {
+        // The column `messages` has the same sum, and `rows` means the whole list elsewhere.
+        columns.retain(|(title, _)| !["sealed", "rows"].contains(title));
+        if rows.iter().any(|row| !note(row).is_empty()) {
+            columns.push(("note", note));
+        }
+    }
+    Ok(output::print(&output::table(&rows, &columns))?)
+}
+
+fn note(row: &Listed) -> String {
+    match row.batch.retry_of {
+        Some(id) => format!("retry of {id}"),
+        None if screen::awaits_rows(&row.batch) => "waits for more rows".to_owned(),
+        None => String::new(),
+    }
 }
 
 /// Calls a route, and prints the batch that it returns.

@@ -21,7 +21,7 @@ use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 
 mod choice;
-pub(super) mod group;
+pub mod group;
 mod matching;
 
 const COLUMNS: &[Column<Contact>] = &[
@@ -85,7 +85,7 @@ pub enum ContactAction {
     #[command(after_help = examples(&[
         "zajil contact create +966501234567 --name Sara --group Regulars",
     ]))]
-    #[command(name = "create", alias = "add")]
+    #[command(name = "create")]
     Add {
         /// Phone number, such as +966501234567.
         #[arg(value_name = "PHONE")]
@@ -123,7 +123,7 @@ pub enum ContactAction {
     },
     /// Change a contact. Fields that you do not give keep their values.
     #[command(after_help = examples(&["zajil contact update +966501234567 --column City=Jeddah"]))]
-    #[command(name = "update", alias = "set")]
+    #[command(name = "update")]
     Set {
         /// Phone number (with + and the country code), name or id of the contact.
         contact: String,
@@ -139,7 +139,7 @@ pub enum ContactAction {
     Group(group::GroupAction),
     /// Delete a contact. The messages to and from this person are kept.
     #[command(after_help = examples(&["zajil contact delete +966501234567"]))]
-    #[command(name = "delete", alias = "remove")]
+    #[command(name = "delete")]
     Remove {
         /// Phone number (with + and the country code), name or id of the contact.
         contact: String,
@@ -190,6 +190,12 @@ impl Fields {
 /// Returns `None` for no columns, because a node of 0.5 warns of this field.
 fn columns(given: Vec<(String, String)>) -> Option<ContactColumns> {
     (!given.is_empty()).then_some(ContactColumns(given))
+}
+
+#[boxed(?Send)]
+pub async fn run_group(settings: &Settings, args: SharedArgs<group::GroupAction>) -> Result<()> {
+    let client = connect_with_key(settings, &args.target, args.access)?;
+    group::run(&client, args.action, args.target.json).await
 }
 
 #[boxed(?Send)]

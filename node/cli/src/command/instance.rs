@@ -3,9 +3,9 @@
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::instances::{
-    ConnectInstance, DisconnectInstance, GetInstance, InstanceChange, InstanceDetail,
-    InstanceSummary, ListInstances, PacingFields, PauseInstance, PurgeInstance, Rate,
-    RegisterInstance, Registration, ResumeInstance, SkipWait, UpdateInstance,
+    ConnectInstance, DisconnectInstance, GetInstance, InstanceDetail, InstanceSummary,
+    ListInstances, PauseInstance, PurgeInstance, Rate, RegisterInstance, Registration,
+    ResumeInstance, SkipWait,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_tasks::boxed;
@@ -16,6 +16,7 @@ use crate::exit::UsageError;
 use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 use linked_phone::PhoneAction;
+use update::UpdateArgs;
 
 mod check;
 mod create;
@@ -78,13 +79,17 @@ pub enum InstanceAction {
     /// Show a number's connection, sending rate, waiting messages and problems.
     #[command(after_help = examples(&["zajil number show shop"]))]
     Show(Named),
-    /// Change the daily cap or the sending rate of a number.
+    /// Change the sending rate, limits, options or secrets of a number.
+    ///
+    /// Whatever you do not give stays as it is. After a change of its options or secrets, a Cloud
+    /// API number is set up and checked again.
     #[command(after_help = examples(&[
         "zajil number update shop --daily-cap 5000 --time-zone Asia/Riyadh",
-        "zajil number update shop --daily-cap none",
+        "zajil number update shop --rate 10/s",
+        "zajil number update shop --option marketing_messages=true",
+        "zajil number update shop --secret access_token=@token.txt",
     ]))]
-    #[command(alias = "set")]
-    Update(update::UpdateArgs),
+    Update(UpdateArgs),
     /// Check whether a number is set up to send and receive. Exits with 1 if something is missing.
     #[command(after_help = examples(&["zajil number check shop"]))]
     Check(Named),
@@ -107,11 +112,8 @@ pub enum InstanceAction {
         #[arg(long, value_name = "@FILE", default_value = "-")]
         pin: String,
     },
-    /// Replace a secret of a number, such as its access token, and check the new value. The number
-    /// keeps sending, and its other secrets do not change.
-    #[command(after_help = examples(&[
-        "zajil number secrets shop --secret access_token=@token.txt",
-    ]))]
+    /// Replace secrets, like `zajil number update --secret`.
+    #[command(hide = true)]
     Secrets {
         /// Name or id of the number.
         #[arg(value_name = "NAME")]
@@ -122,12 +124,8 @@ pub enum InstanceAction {
               required = true)]
         secrets: Vec<(String, String)>,
     },
-    /// Change options of a number's connection to WhatsApp. Options that you do not give keep their
-    /// values. A Cloud API number is then set up and checked again.
-    #[command(after_help = examples(&[
-        "zajil number options shop marketing_messages=true",
-        "zajil number options shop phone_number_id=321 waba_id=654",
-    ]))]
+    /// Change options, like `zajil number update --option`.
+    #[command(hide = true)]
     Options {
         /// Name or id of the number.
         #[arg(value_name = "NAME")]
@@ -139,8 +137,8 @@ pub enum InstanceAction {
     /// Subcommands for linked phones.
     #[command(flatten)]
     Phone(PhoneAction),
-    /// Change the sending rate of a number. The change takes effect within 100 ms.
-    #[command(after_help = examples(&["zajil number pace shop 10/s"]))]
+    /// Change the sending rate, like `zajil number update --rate`.
+    #[command(hide = true)]
     Pace {
         /// Name or id of the number.
         #[arg(value_name = "NAME")]
@@ -240,27 +238,35 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             Ok(output::print_done(&done, json)?)
         }
         InstanceAction::Secrets { instance, secrets } => {
-            let body = InstanceChange::fields().secrets(secrets::read("--secret", secrets)?);
-            show(client, UpdateInstance::call(instance, body), json).await
+            let change = UpdateArgs {
+                instance,
+                secrets,
+                ..UpdateArgs::default()
+            };
+            update::run(client, change, json).await
         }
         InstanceAction::Options { instance, options } => {
-            let current = client.call(GetInstance::call(&instance)).await?.data;
-            let settings = fields::changed(current, options)?;
-            let body = InstanceChange::fields().transport_settings(settings);
-            show(client, UpdateInstance::call(instance, body), json).await
+            let change = UpdateArgs {
+                instance,
+                options,
+                ..UpdateArgs::default()
+            };
+            update::run(client, change, json).await
         }
-        InstanceAction::Phone(action) => linked_phone::run(client, action, json).await,
         InstanceAction::Pace {
             instance,
             rate,
             singles_percent,
         } => {
-            let pacing = PacingFields::fields()
-                .rate(rate)
-                .singles_percent(singles_percent);
-            let body = InstanceChange::fields().pacing(pacing);
-            show(client, UpdateInstance::call(instance, body), json).await
+            let change = UpdateArgs {
+                instance,
+                rate,
+                singles_percent,
+                ..UpdateArgs::default()
+            };
+            update::run(client, change, json).await
         }
+        InstanceAction::Phone(action) => linked_phone::run(client, action, json).await,
         InstanceAction::Pause(named) => {
             show(client, PauseInstance::call(named.instance), json).await
         }
@@ -278,10 +284,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             show(client, PurgeInstance::call(named.instance), json).await
         }
         InstanceAction::Delete(delete) => delete::run(client, &delete, json).await,
-        InstanceAction::Update(update) => {
-            let call = UpdateInstance::call(&update.instance, update.change());
-            show(client, call, json).await
-        }
+        InstanceAction::Update(change) => update::run(client, change, json).await,
     }
 }
 

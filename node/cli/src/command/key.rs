@@ -10,8 +10,9 @@ use zajil_contract::keys::{
 use zajil_contract::words::Permission;
 use zajil_tasks::boxed;
 
-use super::{OperatorArgs, connect, duration, examples, explain_instances, id};
-use crate::client::Client;
+use super::{OperatorArgs, connect, duration, examples, explain_instances, lookup};
+use crate::client::{Client, entries};
+use crate::exit::NotFound;
 use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 
@@ -28,6 +29,7 @@ const LIST_COLUMNS: &[Column<ShownKey>] = &[
     ("an hour", |key| shown(&key.rate_limit)),
     ("expires", |key| shown_time(key.expires_at)),
     ("last used", |key| shown_time(key.last_used_at)),
+    ("revoked", |key| shown_time(key.revoked_at)),
 ];
 
 /// Subcommands of `zajil key`.
@@ -66,21 +68,27 @@ pub enum KeyAction {
     /// List the API keys of the account.
     #[command(after_help = examples(&["zajil key list"]))]
     List,
+    /// Show an API key, without its secret.
+    #[command(after_help = examples(&["zajil key show website"]))]
+    Show {
+        /// Name or id of the API key.
+        #[arg(value_name = "KEY")]
+        named: String,
+    },
     /// Revoke an API key. The key stops working within 5 seconds.
     #[command(after_help = examples(&["zajil key revoke 4711"]))]
-    #[command(visible_alias = "delete")]
     Revoke {
-        /// Id of the API key.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the API key.
+        #[arg(value_name = "KEY")]
+        named: String,
     },
     /// Replace the secret of an API key. The old secret keeps working for the time in --overlap, so
     /// that you can update your programs.
     #[command(after_help = examples(&["zajil key rotate 4711 --overlap 2h"]))]
     Rotate {
-        /// Id of the API key.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the API key.
+        #[arg(value_name = "KEY")]
+        named: String,
         /// How long the old secret keeps working. Use 0s if the secret has leaked.
         #[arg(long, default_value = "1d", value_parser = duration, value_name = "TIME")]
         overlap: Duration,
@@ -124,11 +132,20 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
             let keys = client.call(ListApiKeys::call()).await?;
             output::print_table(&keys, LIST_COLUMNS, json)?;
         }
-        KeyAction::Revoke { id } => {
+        KeyAction::Show { named } => {
+            let id = lookup::key(&client, &named).await?;
+            let key =
+                entries(client.call(ListApiKeys::call()).await?).find(|key| key.data.id == id);
+            let key = key.ok_or_else(|| NotFound(format!("found no key {id}")))?;
+            output::print_either(&key.json, &output::record(&key.data, LIST_COLUMNS), json)?;
+        }
+        KeyAction::Revoke { named } => {
+            let id = lookup::key(&client, &named).await?;
             client.call(RevokeApiKey::call(id)).await?;
             output::print_done(&format!("key {id} is revoked"), json)?;
         }
-        KeyAction::Rotate { id, overlap } => {
+        KeyAction::Rotate { named, overlap } => {
+            let id = lookup::key(&client, &named).await?;
             let body = Rotation::fields().overlap_s(overlap.as_secs());
             let key = client.call(RotateApiKey::call(id, body)).await?;
             if let Some(end) = key.data.overlap_ends_at {

@@ -1,29 +1,33 @@
-//! Finds the id of a campaign or a contact from what a person would type: a name or a phone number.
+//! Finds a campaign, a contact or a key from what a person would type: a name or a phone number.
 
 use anyhow::{Result, bail};
-use zajil_contract::batches::{BatchSummary, ListBatches};
-use zajil_contract::causes::code;
 use zajil_contract::contacts::ListContacts;
+use zajil_contract::keys::ListApiKeys;
 use zajil_model::phone::Phone;
 
 use crate::client::{Client, NodeClient};
 use crate::exit::{NotFound, UsageError};
 use crate::output::shown;
 
-/// Number of list entries that are compared. Each page of 50 uses a request of the key's quota.
+mod campaign;
+
+pub(super) use campaign::{Campaign, campaign};
+
+/// Number of list entries that are compared. Each page uses a request of the key's quota.
 const SEARCHED: usize = 200;
 
-/// Returns the id of a campaign. A whole number is the id itself, and needs no request.
-pub(super) async fn campaign(client: &NodeClient, named: &str) -> Result<u64> {
+/// Returns the id of an API key, given as its id or its name. A revoked key gives up its name.
+pub(super) async fn key(client: &NodeClient, named: &str) -> Result<u64> {
     if let Ok(id) = named.parse() {
         return Ok(id);
     }
-    let campaigns = client.list(ListBatches::call(), SEARCHED).await?.data;
-    let matches = campaigns
-        .iter()
-        .filter(|campaign| campaign.name == named && !is_void(campaign));
-    let ids = Vec::from_iter(matches.map(|campaign| campaign.id));
-    only_one(&ids, "campaign", named, "zajil campaign list")
+    let keys = client.call(ListApiKeys::call()).await?.data;
+    let ids = Vec::from_iter(
+        keys.iter()
+            .filter(|key| key.name == named && key.revoked_at.is_none())
+            .map(|key| key.id),
+    );
+    only_one(&ids, "key", named, "zajil key list")
 }
 
 /// Returns the id of a contact, given as its id, its phone number with `+`, or its name.
@@ -50,13 +54,6 @@ pub(super) async fn contact(client: &NodeClient, named: &str) -> Result<u64> {
         .filter(|contact| contact.phone_number == wanted || contact.name.as_ref() == Some(&wanted));
     let ids = Vec::from_iter(matches.map(|contact| contact.id));
     only_one(&ids, "contact", named, "zajil contact list")
-}
-
-/// Whether an edit of a draft has left this campaign behind, and another one stands for it.
-fn is_void(campaign: &BatchSummary) -> bool {
-    let refusal = campaign.start_refusal.as_ref();
-    campaign.replaced_by.is_some()
-        || refusal.is_some_and(|cause| cause.code == code::REPLACEMENT_UNFINISHED)
 }
 
 /// Never guesses between several matches, because the command may cancel or delete its match.

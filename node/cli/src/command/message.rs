@@ -41,7 +41,7 @@ pub enum MessageAction {
     Send(Box<send::SendArgs>),
     /// Show the status of a message, and why it is waiting or has failed.
     #[command(after_help = examples(&["zajil message show 417295023104"]))]
-    #[command(name = "show", alias = "status")]
+    #[command(name = "show")]
     Status {
         /// Id of the message.
         #[arg(value_parser = id)]

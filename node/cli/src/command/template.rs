@@ -1,105 +1,157 @@
-//! `zajil template`: manages message texts with variables, and the templates of channels.
+//! `zajil template`: manages the templates that Meta approves, and saved texts.
 
 use anyhow::Result;
-use clap::Subcommand;
-use zajil_contract::templates::{
-    CreateTemplate, GetTemplate, ListTemplates, NewTemplate, Template,
-};
+use clap::{ArgGroup, Args, Subcommand};
 use zajil_tasks::boxed;
 
-use super::{SharedArgs, connect_with_key, examples, id};
-use crate::client::Client;
-use crate::input;
-use crate::output::{self, Column, shown, shown_time};
+use super::{SharedArgs, connect_with_key, examples};
+use crate::client::NodeClient;
+use crate::exit::NotFound;
 use crate::settings::Settings;
+use channel::{Draft, Named};
+use content::Removals;
+use list::ListArgs;
+use special::SpecialArgs;
+use stop_buttons::StopButtonAction;
 
 mod channel;
 pub(super) mod choice;
 mod content;
+mod list;
+mod saved;
 mod special;
 pub(super) mod stop_buttons;
-
-/// All but the content.
-const LIST_COLUMNS: &[Column<Template>] = DETAIL_COLUMNS.split_at(DETAIL_COLUMNS.len() - 1).0;
-
-const DETAIL_COLUMNS: &[Column<Template>] = &[
-    ("id", |template| shown(&template.id)),
-    ("name", |template| shown(&template.name)),
-    ("variables", |template| shown(&template.variables)),
-    ("created", |template| shown_time(template.created_at)),
-    ("content", |template| shown(&template.content)),
-];
 
 /// Subcommands of `zajil template`.
 #[derive(Debug, Subcommand)]
 pub enum TemplateAction {
-    /// List saved texts, newest first. On a terminal, Meta's templates are listed too.
+    #[command(flatten)]
+    Main(Box<Action>),
+    /// Manage Meta's templates, like `zajil template`. Without a subcommand, this lists them.
+    #[command(hide = true)]
+    Channel(Box<ChannelArgs>),
+}
+
+#[derive(Args, Debug)]
+pub struct ChannelArgs {
+    #[command(flatten)]
+    list: ListArgs,
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Action {
+    /// List Meta's templates, with their status and their parameters, and your saved texts.
     ///
-    /// With --json or in a pipe, the output has only the saved texts. Scripts get Meta's templates
-    /// from `zajil template channel list`.
-    #[command(after_help = examples(&["zajil template list"]))]
-    List {
-        /// Maximum number of saved texts.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
-        limit: u32,
+    /// With --json or in a pipe, the output has only one of the two lists: Meta's templates with
+    /// --meta or --number, and otherwise the saved texts.
+    #[command(after_help = examples(&["zajil template list", "zajil template list --number shop"]))]
+    List(ListArgs),
+    /// Fetch the latest templates from Meta, and list them.
+    #[command(after_help = examples(&["zajil template sync --number shop"]))]
+    Sync {
+        /// Name or id of the number whose templates to fetch [default: all numbers].
+        #[arg(long = "number", value_name = "NAME")]
+        instance: Option<String>,
     },
-    /// Show a saved text. For a template of Meta, use `zajil template channel show`.
-    #[command(after_help = examples(&["zajil template show 4711"]))]
-    Show {
-        /// Id of the saved text.
-        #[arg(value_parser = id)]
-        id: u64,
-    },
-    /// Create a saved text. It cannot be changed or deleted later.
+    /// Show a template as Meta has it now, and what to do if Meta has rejected it.
     ///
-    /// Meta does not review a saved text. To submit a template to Meta, use `zajil template channel
-    /// create`.
+    /// To show a saved text, give its id, or its name if no template has that name.
+    #[command(after_help = examples(&["zajil template show autumn_offer"]))]
+    Show(Named),
+    /// Submit a new template to Meta for review. Needs --number, --language and --category.
+    ///
+    /// With a text in place of the options, the command creates a saved text. Meta does not review
+    /// a saved text, and it cannot be changed or deleted later.
     #[command(after_help = examples(&[
+        "zajil template create order_update --number shop --language en_US \\\n  \
+         --category utility --body \"Your order {{1}} has shipped.\" --example 1=4711",
         r#"zajil template create welcome "Hello {{name}}, welcome to our shop""#,
     ]))]
-    #[command(name = "create", alias = "add")]
-    Add {
-        /// Name of the saved text. It must be unique in the account.
-        name: String,
-        /// Text with variables such as {{name}}, or `-` for standard input.
-        content: String,
+    #[command(group(ArgGroup::new("text").required(true)
+        .args(["body", "components", "library", "saved_text"])))]
+    Create {
+        #[command(flatten)]
+        draft: Draft,
+        #[command(flatten)]
+        special: Box<SpecialArgs>,
+        /// Content of a saved text, or `-` for standard input. For a template, use --body.
+        #[arg(conflicts_with_all = ["instance", "language", "category", "delivery_ttl", "max_price"])]
+        #[arg(conflicts_with_all = ["ContentArgs", "SpecialArgs"])]
+        saved_text: Option<String>,
     },
-    /// Manage the templates that Meta approves. Without a subcommand, this lists them.
-    Channel(Box<channel::ChannelArgs>),
+    /// Change parts of a template. The other parts stay as they are, and Meta reviews the template
+    /// again.
+    ///
+    /// --button replaces all buttons, and --components replaces the whole content.
+    #[command(after_help = examples(&[
+        r#"zajil template update autumn_offer --number shop --footer "Reply STOP to opt out""#,
+    ]))]
+    Update {
+        #[command(flatten)]
+        draft: Draft,
+        #[command(flatten)]
+        removals: Removals,
+    },
+    /// Manage opt-out buttons: the quick reply buttons that opt a person out when they are tapped.
+    #[command(subcommand)]
+    StopButton(StopButtonAction),
+    /// Unpause a template that Meta has paused, and send the messages that are waiting for it.
+    Unpause(Named),
+    /// Delete a template at Meta, for all numbers of the business account. Its name cannot be used
+    /// again for 30 days.
+    #[command(after_help = examples(&["zajil template delete autumn_offer --number shop"]))]
+    Delete(Named),
 }
 
 #[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Result<()> {
-    let client = connect_with_key(settings, &args.target, args.access)?;
+    let client = &connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
-    match args.action {
-        TemplateAction::List { limit } => {
-            let templates = client.list(ListTemplates::call(), limit as usize).await?;
-            if json || !output::is_terminal() {
-                return Ok(output::print_table(&templates, LIST_COLUMNS, json)?);
-            }
-            let saved = output::table(&templates.data, LIST_COLUMNS);
-            output::print(&format!(
-                "Saved texts (send one with --template ID):\n{saved}"
-            ))?;
-            output::print("\nMeta's templates (send one with --template NAME):\n")?;
-            // An API key may be allowed to read only the saved texts.
-            if let Err(error) = channel::list(&client, None, false, false).await {
-                output::warning(&format!("cannot list Meta's templates: {error:#}"));
-            }
+    let action = match args.action {
+        TemplateAction::Main(action) => *action,
+        TemplateAction::Channel(channel) => match channel.action {
+            None => Action::List(channel.list.of_meta(None)),
+            Some(Action::List(inner)) => Action::List(channel.list.of_meta(Some(inner))),
+            Some(action) => action,
+        },
+    };
+    match action {
+        Action::List(args) => list::run(client, args, json).await,
+        Action::Sync { instance } => list::sync(client, instance, json).await,
+        Action::Show(named) => show(client, named, json).await,
+        Action::Create {
+            draft,
+            saved_text: Some(text),
+            ..
+        } => saved::create(client, &draft.named.name, text, json).await,
+        Action::Create { draft, special, .. } => {
+            channel::create(client, draft, *special, json).await
         }
-        TemplateAction::Show { id } => {
-            let template = client.call(GetTemplate::call(id)).await?;
-            output::print_record(&template, DETAIL_COLUMNS, json)?;
+        Action::Update {
+            mut draft,
+            removals,
+        } => {
+            draft.named.find_number(client).await?;
+            channel::print(&channel::edit(client, draft, &removals).await?, json)
         }
-        TemplateAction::Add { name, content } => {
-            let body = NewTemplate::fields()
-                .name(name)
-                .content(input::text(content)?);
-            let template = client.call(CreateTemplate::call(body)).await?;
-            output::print_record(&template, DETAIL_COLUMNS, json)?;
-        }
-        TemplateAction::Channel(args) => channel::run(&client, *args, json).await?,
+        Action::StopButton(action) => stop_buttons::run(client, action, json).await,
+        Action::Unpause(named) => channel::unpause(client, named, json).await,
+        Action::Delete(named) => channel::delete(client, named, json).await,
     }
-    Ok(())
+}
+
+async fn show(client: &NodeClient, mut named: Named, json: bool) -> Result<()> {
+    if let (None, Ok(id)) = (&named.instance, named.name.parse()) {
+        return saved::show(client, id, json).await;
+    }
+    match named.find_number(client).await {
+        Ok(()) => channel::show(client, &named, json).await,
+        Err(error) if error.is::<NotFound>() => {
+            let id = saved::find(client, &named.name).await?.ok_or(error)?;
+            saved::show(client, id, json).await
+        }
+        Err(error) => Err(error),
+    }
 }

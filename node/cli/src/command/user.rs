@@ -14,7 +14,8 @@ use zajil_node_host::secret;
 use zajil_tasks::boxed;
 
 use super::{OperatorArgs, connect, examples};
-use crate::client::{Client, NodeClient};
+use crate::client::{Client, NodeClient, entries};
+use crate::exit::NotFound;
 use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 
@@ -63,9 +64,14 @@ pub enum UserAction {
     /// List the users of all accounts, or of the account that you choose with --account.
     #[command(after_help = examples(&["zajil user list"]))]
     List,
+    /// Show a user.
+    Show {
+        /// Email address or id of the user.
+        user: String,
+    },
     /// Change the role or the name of a user, or make the user an operator.
     #[command(after_help = examples(&["zajil user update sara@example.com --role admin"]))]
-    #[command(name = "update", alias = "set")]
+    #[command(name = "update")]
     Set {
         /// Email address or id of the user.
         user: String,
@@ -101,7 +107,7 @@ pub enum UserAction {
     },
     /// Delete a user, and sign them out everywhere.
     #[command(after_help = examples(&["zajil user delete sara@example.com"]))]
-    #[command(name = "delete", alias = "remove")]
+    #[command(name = "delete")]
     Remove {
         /// Email address or id of the user.
         user: String,
@@ -146,6 +152,14 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
             let call = ListAllUsers::call().account_id(&target.account);
             let users = client.call(call).await?;
             return Ok(output::print_table(&users, LIST_COLUMNS, target.json)?);
+        }
+        UserAction::Show { user } => {
+            let id = id_of(&client, &user).await?;
+            let mut users = entries(client.call(ListUsers::call()).await?);
+            let found = users.find(|user| user.data.id.to_string() == id);
+            let found = found.ok_or_else(|| NotFound(format!("found no user {user}")))?;
+            let text = output::record(&found.data, LIST_COLUMNS);
+            return Ok(output::print_either(&found.json, &text, target.json)?);
         }
         UserAction::Set {
             user,

@@ -24,7 +24,7 @@ cargo zajil manual --markdown > docs/reference/commands.md
 
 pub(super) fn page(root: &Command) -> String {
     let mut page = Vec::from_iter(INTRODUCTION.trim_end().split("\n\n").map(paragraph));
-    let links = root.get_subcommands().map(|command| {
+    let links = visible(root).map(|command| {
         let (name, about) = (command.get_name(), command.get_about());
         let about = about.map(ToString::to_string).unwrap_or_default();
         item(&format!("[`{name}`](#zajil-{name})"), &about)
@@ -41,10 +41,16 @@ pub(super) fn page(root: &Command) -> String {
     let message = root.find_subcommand("message");
     let common = message.into_iter().flat_map(Command::get_arguments);
     page.push(lines(common.map(argument)));
-    for command in root.get_subcommands() {
+    for command in visible(root) {
         describe(command, "zajil", &mut page);
     }
     page.join("\n\n") + "\n"
+}
+
+fn visible(parent: &Command) -> impl Iterator<Item = &Command> {
+    parent
+        .get_subcommands()
+        .filter(|command| !command.is_hide_set())
 }
 
 /// Adds the paragraphs of a command and of its subcommands.
@@ -66,7 +72,7 @@ fn describe(command: &Command, parent: &str, page: &mut Vec<String>) {
     if !arguments.is_empty() {
         page.push(lines(arguments.into_iter().map(argument)));
     }
-    for inner in command.get_subcommands() {
+    for inner in visible(command) {
         describe(inner, &name, page);
     }
 }

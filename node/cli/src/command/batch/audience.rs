@@ -12,6 +12,7 @@ use super::refusals::Refusals;
 use super::rules::{OrNone, or_none};
 use crate::client::{Client, NodeClient};
 use crate::command::contact::group;
+use crate::command::lookup;
 use crate::output;
 use crate::progress::Progress;
 
@@ -22,29 +23,32 @@ pub struct AudienceOptions {
     /// as {{name}}. Can be repeated.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
-    /// Take the recipients from an earlier campaign instead of a file. For example, 4711:not-read
-    /// selects the people who have not read their message from campaign 4711. The message can use
+    /// Take the recipients from an earlier campaign instead of a file. For example, sale:not-read
+    /// selects the people who have not read their message from campaign `sale`. The message can use
     /// the columns of the earlier list. OUTCOME is all, delivered, read, not-read, replied, tapped,
     /// tapped=LABEL, last-tapped=LABEL, cancelled, failed or expired. If a person tapped several
     /// buttons, tapped=LABEL looks only at the first tap, and last-tapped=LABEL only at the last.
     /// Can be repeated.
     #[arg(long = "from-campaign", alias = "from-batch")]
-    #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
+    #[arg(value_name = "CAMPAIGN:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
     /// Skip the members of this group of contacts, even if they are in the file. Can be repeated.
     /// When you update a campaign, the exclusions that you give replace all earlier ones.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     exclude_group: Vec<String>,
-    /// Skip the people who had this outcome in an earlier campaign, such as 4711:replied. The value
+    /// Skip the people who had this outcome in an earlier campaign, such as sale:replied. The value
     /// has the same form as for --from-campaign. Can be repeated.
     #[arg(long = "exclude-campaign", alias = "exclude-batch")]
-    #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
+    #[arg(value_name = "CAMPAIGN:OUTCOME", value_parser = earlier_rows)]
     exclude_batch: Vec<NamedRows>,
     /// Make --from-campaign and --exclude-campaign use each person's best result from the earlier
     /// campaign, its retries and its follow-ups. For example, if a message failed but its retry was
-    /// delivered, the person counts as delivered.
-    #[arg(long)]
-    with_attempts: bool,
+    /// delivered, the person counts as delivered [default: true, except for the outcomes all,
+    /// cancelled, failed and expired, with --again, and for the id of a retry or follow-up. The name of
+    /// a campaign with retries includes them for every outcome].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true", hide_short_help = true)]
+    with_attempts: Option<bool>,
     /// When --from-campaign selects cancelled, failed or expired messages, also send to the people
     /// whom a retry or follow-up already covers. With --exclude-campaign, send to everybody who is
     /// not excluded. Some recipients then get the message twice.
@@ -63,18 +67,23 @@ pub struct AudienceOptions {
 
 #[derive(Clone, Debug)]
 struct NamedRows {
-    batch: u64,
+    batch: String,
     outcome: String,
     button: Option<String>,
 }
 
 impl AudienceOptions {
     pub(super) async fn taken(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        fields(client, &self.group, self.rows(&self.from_batch)).await
+        fields(
+            client,
+            &self.group,
+            self.rows(client, &self.from_batch).await?,
+        )
+        .await
     }
 
     pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        let rows = self.rows(&self.exclude_batch);
+        let rows = self.rows(client, &self.exclude_batch).await?;
         fields(client, &self.exclude_group, rows).await
     }
 
@@ -106,7 +115,8 @@ impl AudienceOptions {
             format!("--from-campaign={}:{outcome}{button}", rows.batch)
         });
         let flags = [
-            ("--with-attempts", self.with_attempts),
+            ("--with-attempts", self.with_attempts == Some(true)),
+            ("--with-attempts=false", self.with_attempts == Some(false)),
             ("--again", self.again),
         ];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
@@ -115,17 +125,26 @@ impl AudienceOptions {
             .chain(flags.map(|(flag, _)| flag.to_owned()))
     }
 
-    fn rows(&self, batches: &[NamedRows]) -> Vec<Fields<EarlierRows>> {
-        let rows = batches.iter().map(|rows| {
-            EarlierRows::fields()
-                .batch_id(rows.batch)
+    async fn rows(
+        &self,
+        client: &NodeClient,
+        batches: &[NamedRows],
+    ) -> Result<Vec<Fields<EarlierRows>>> {
+        let mut all = Vec::new();
+        for rows in batches {
+            let campaign = lookup::campaign(client, &rows.batch).await?;
+            let fields = EarlierRows::fields()
+                .batch_id(campaign.first)
                 .outcome(&rows.outcome)
                 .button(&rows.button)
-                .with_attempts(self.with_attempts.then_some(true))
-                .again(self.again.then_some(true))
-                .without_nulls()
-        });
-        rows.collect()
+                .with_attempts(
+                    self.with_attempts
+                        .or(campaign.has_retries().then_some(true)),
+                )
+                .again(self.again.then_some(true));
+            all.push(fields.without_nulls());
+        }
+        Ok(all)
     }
 }
 
@@ -184,7 +203,7 @@ fn earlier_rows(text: &str) -> Result<NamedRows, String> {
     let wrong = || {
         let outcomes = RowOutcome::WORDS.join(", ").replace('_', "-");
         format!(
-            "write the id of a campaign, a colon, and one of: {outcomes}, tapped=LABEL, \
+            "write the name or id of a campaign, a colon, and one of: {outcomes}, tapped=LABEL, \
              last-tapped=LABEL"
         )
     };
@@ -196,7 +215,7 @@ fn earlier_rows(text: &str) -> Result<NamedRows, String> {
         _ => (rest, None),
     };
     let outcome = outcome.replace('-', "_");
-    let batch = batch.parse().map_err(|_| wrong())?;
+    let batch = batch.to_owned();
     let is_known = RowOutcome::WORDS.contains(&outcome.as_str());
     is_known
         .then_some(NamedRows {

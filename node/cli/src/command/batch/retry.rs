@@ -3,9 +3,11 @@
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::batches::{NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
+use zajil_contract::route::Fields;
 
 use crate::client::{Client, NodeClient};
-use crate::command::lookup;
+use crate::command::lookup::{self, Campaign};
+use crate::exit::Failure;
 use crate::output::{self, Column, shown};
 
 const PREVIEW: &[Column<RetryPreview>] = &[
@@ -49,6 +51,7 @@ pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Res
     });
     let instances = Some(args.instances).filter(|named| !named.is_empty());
     let body = body.given(instances, |body, named| body.instances(named));
+    let campaign = source(client, &campaign, &body).await?;
     eprintln!("searching the rows of campaign {campaign}");
     if !args.dry_run {
         return super::show(client, RetryBatch::call(campaign, body), json).await;
@@ -56,4 +59,16 @@ pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Res
     let preview = client.call(PreviewBatchRetry::call(campaign, body)).await?;
     output::warnings(&preview);
     Ok(output::print_record(&preview, PREVIEW, json)?)
+}
+
+/// Returns the newest attempt that has rows to retry. A row that has failed twice belongs to a retry.
+async fn source(client: &NodeClient, campaign: &Campaign, body: &Fields<NewRetry>) -> Result<u64> {
+    for id in campaign.retries() {
+        match client.call(PreviewBatchRetry::call(id, body.clone())).await {
+            Ok(preview) if preview.data.rows > 0 => return Ok(id),
+            Err(error) if error.failure() != Failure::Refused => return Err(error.into()),
+            _ => {}
+        }
+    }
+    Ok(campaign.first)
 }

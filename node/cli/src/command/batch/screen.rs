@@ -1,6 +1,8 @@
 //! A batch for people: its counts, then what holds it up, and the next step.
 
-use zajil_contract::batches::{BatchDetail, BatchPause, BatchWait, FailedRows, TemplateChange};
+use zajil_contract::batches::{
+    BatchDetail, BatchPause, BatchSummary, BatchWait, FailedRows, TemplateChange,
+};
 use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
 use zajil_model::problem::INSTANCE_PLACEHOLDER;
 
@@ -67,12 +69,21 @@ const COLUMNS: &[Column<BatchDetail>] = &[
 ];
 
 pub fn text(detail: &BatchDetail) -> String {
+    text_with_note(detail, None)
+}
+
+/// The note takes the place of the advice on how to see the attempts.
+pub(super) fn text_with_note(detail: &BatchDetail, note: Option<String>) -> String {
     let batch = &detail.batch;
     let instance = match &batch.instances[..] {
         [only] => Some(only.name.as_str()),
         _ => None,
     };
-    let mut paragraphs = vec![output::record(detail, COLUMNS)];
+    let mut fields = output::fields(detail, COLUMNS);
+    if output::is_terminal() {
+        fields.retain(|field| matters(detail, field));
+    }
+    let mut paragraphs = vec![output::aligned(&fields)];
     if detail.expires_at.is_some() && detail.eta > detail.expires_at {
         let expiry = shown_time(detail.expires_at);
         paragraphs.push(format!(
@@ -115,8 +126,25 @@ pub fn text(detail: &BatchDetail) -> String {
     paragraphs.extend(results::languages(detail));
     paragraphs.extend(detail.cost.as_ref().and_then(results::cost));
     let has_steps = |steps: &String| !steps.is_empty() && detail.template_change.is_none();
-    paragraphs.extend(Some(steps::text(detail)).filter(has_steps));
+    paragraphs.extend(Some(steps::text(detail, note)).filter(has_steps));
     paragraphs.join("\n")
+}
+
+/// Whether the batch cannot finish, because its list is not complete yet.
+pub(super) const fn awaits_rows(batch: &BatchSummary) -> bool {
+    !batch.sealed && !matches!(batch.state, BatchState::Finished | BatchState::Cancelled)
+}
+
+/// Whether a line tells a person something. A pipe gets all lines, because scripts search for them.
+fn matters(detail: &BatchDetail, (title, value): &Field) -> bool {
+    match *title {
+        "sealed" => awaits_rows(&detail.batch),
+        "rate now" => detail.batch.state == BatchState::Running,
+        "duplicates" | "suppressed" | "refused" => value != "0",
+        "attempts" => detail.attempts != detail.retries,
+        "first batch" => detail.first_batch != detail.batch.retry_of,
+        _ => true,
+    }
 }
 
 /// Returns the pause of a batch that has paused by itself.

@@ -24,7 +24,7 @@ use crate::command::instance::pair;
 use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::template::choice::TemplateChoice;
-use crate::command::{duration, explain_instances};
+use crate::command::{duration, explain_instances, lookup};
 use crate::exit::{Failure, UsageError};
 use crate::{input, output};
 
@@ -138,9 +138,9 @@ pub struct SendArgs {
     /// and is about to send 100 messages or more.
     #[arg(long, short)]
     pub yes: bool,
-    /// Continue the interrupted upload of the campaign with this id.
-    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "only", "date_order", "audience_mode", "max_people"])]
-    pub resume: Option<u64>,
+    /// Continue the interrupted upload of this campaign.
+    #[arg(long, value_name = "NAME|ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "only", "date_order", "audience_mode", "max_people"])]
+    pub resume: Option<String>,
     /// Show how Zajil reads the file and what it would send, without sending anything.
     #[arg(long, conflicts_with = "resume")]
     pub dry_run: bool,
@@ -229,8 +229,8 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
 /// Creates the batch unless it exists, and adds its rows. Also returns the request that created it.
 async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Fields<NewBatch>>)> {
     let read = async |id: u64| anyhow::Ok(client.call(GetBatch::call(id)).await?.data);
-    let existing = match args.resume {
-        Some(id) => Some(read(id).await?),
+    let existing = match &args.resume {
+        Some(named) => Some(read(lookup::campaign(client, named).await?.first).await?),
         None => None,
     };
     let list = match &args.file {
@@ -238,8 +238,8 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         None => None,
     };
     let taken = args.audience.taken(client).await?;
-    let (id, request) = match args.resume {
-        Some(id) => (id, None),
+    let (id, request) = match &existing {
+        Some(existing) => (existing.batch.id, None),
         None => {
             let excluded = args.audience.excluded(client).await?;
             let request = request(args, choose_media(client, args).await?.as_ref(), excluded);

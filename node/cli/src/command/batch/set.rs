@@ -88,7 +88,7 @@ pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> R
         ("--components", args.components.is_some()),
         ("--replace-line-breaks", args.replace_line_breaks),
     ])?;
-    let campaign = lookup::campaign(client, &args.campaign).await?;
+    let campaign = lookup::campaign(client, &args.campaign).await?.current()?;
     let (change, replacement) = (change(&args), Box::pin(replacement(client, &args)).await?);
     ensure!(
         !change.is_empty() || !replacement.is_empty(),

@@ -29,7 +29,7 @@ pub struct TestArgs {
 }
 
 pub(super) async fn run(client: &NodeClient, args: TestArgs, json: bool) -> Result<()> {
-    let campaign = lookup::campaign(client, &args.campaign).await?;
+    let campaign = lookup::campaign(client, &args.campaign).await?.current()?;
     let body = BatchTest::fields()
         .recipients(args.recipients)
         .row(args.row);

@@ -167,8 +167,8 @@ fn summarize(session: &Session<'_>) {
         let second = session.report.second_template();
         session.say(&format!(
             "The templates are not deleted. Repeat the command with --continue in ten minutes, or run
-  zajil template channel delete {name} --number {instance}
-  zajil template channel delete {second} --number {instance}"
+  zajil template delete {name} --number {instance}
+  zajil template delete {second} --number {instance}"
         ));
     }
 }

@@ -68,22 +68,32 @@ pub(super) async fn run(client: &NodeClient, args: ListArgs, json: bool) -> Resu
         Some(begin) => Some(utc_day(begin)?),
         None => args.from,
     };
-    let campaign = match &args.batch {
-        Some(named) => Some(lookup::campaign(client, named).await?),
-        None => None,
+    let batches = match &args.batch {
+        Some(named) => {
+            let campaign = lookup::campaign(client, named).await?;
+            Vec::from_iter(campaign.retries().chain([campaign.first]).map(Some))
+        }
+        None => vec![None],
     };
     let call = ListMessages::call()
         .instance(args.instance)
         .status(args.status)
-        .batch_id(campaign)
         .recipient(args.recipient)
         .country(args.country)
         .client_ref(args.client_ref)
         .from(from)
         .to(args.to);
-    let messages = client.list(call, args.limit as usize).await;
-    let messages = messages.map_err(|error| explain_instances(error, "instance", "--number"))?;
-    let (rows, values): (Vec<_>, Vec<_>) = entries(messages)
+    let mut messages = Vec::new();
+    for batch in batches {
+        let wanted = (args.limit as usize).saturating_sub(messages.len());
+        if wanted > 0 {
+            let found = client.list(call.clone().batch_id(batch), wanted).await;
+            let found = found.map_err(|error| explain_instances(error, "instance", "--number"))?;
+            messages.extend(entries(found));
+        }
+    }
+    let (rows, values): (Vec<_>, Vec<_>) = messages
+        .into_iter()
         .filter(|message| is_since(begin, &message.data))
         .map(|message| (message.data, message.json))
         .unzip();

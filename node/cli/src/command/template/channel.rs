@@ -1,7 +1,9 @@
-//! `zajil template channel`: lists and changes the templates that WhatsApp approves.
+//! Shows and changes the templates that Meta approves.
+
+use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
-use clap::{ArgGroup, Args, Subcommand};
+use clap::Args;
 use serde_json::Value;
 use zajil_client::Reply;
 use zajil_contract::channel_templates::{
@@ -16,12 +18,13 @@ use zajil_model::channel_template::{Button, Component, TemplateComponents};
 
 use super::content::{ContentArgs, Removals};
 use super::special::SpecialArgs;
-use super::stop_buttons::{self, StopButtonAction};
+use super::stop_buttons;
 use crate::client::{Client, NodeClient, entries};
-use crate::command::{examples, explain_instances};
+use crate::command::explain_instances;
+use crate::exit::{NotFound, UsageError};
 use crate::output::{self, Column, shown};
 
-const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
+pub(super) const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
     ("name", |template| shown(&template.name)),
     ("language", |template| shown(&template.language)),
     ("category", |template| shown(&template.category)),
@@ -33,77 +36,13 @@ const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
 ];
 
 #[derive(Args, Debug)]
-pub struct ChannelArgs {
-    #[command(flatten)]
-    list: ListArgs,
-    #[command(subcommand)]
-    action: Option<ChannelAction>,
-}
-
-#[derive(Args, Debug)]
-struct ListArgs {
-    /// Show only the templates of this number. Give its name or id.
-    #[arg(long = "number", alias = "instance", value_name = "NAME")]
-    instance: Option<String>,
-    /// Fetch the latest templates from Meta first. Needs --number.
-    #[arg(long, requires = "instance")]
-    sync: bool,
-}
-
-#[derive(Debug, Subcommand)]
-enum ChannelAction {
-    /// List Meta's templates, with their status and their parameters.
-    #[command(after_help = examples(&["zajil template channel list --number shop --sync"]))]
-    List(ListArgs),
-    /// Show a template's content and opt-out buttons. If Meta has rejected the template, also show
-    /// what to do.
-    #[command(after_help = examples(&["zajil template channel show autumn_offer --number shop"]))]
-    Show(Named),
-    /// Submit a new template to Meta for review. Needs --language and --category.
-    #[command(after_help = examples(&[
-        "zajil template channel create order_update --number shop --language en_US \\\n  \
-         --category utility --body \"Your order {{1}} has shipped.\" --example 1=4711",
-    ]))]
-    #[command(alias = "add")]
-    #[command(group(ArgGroup::new("text").args(["body", "components", "library"]).required(true)))]
-    Create {
-        #[command(flatten)]
-        draft: Draft,
-        #[command(flatten)]
-        special: Box<SpecialArgs>,
-    },
-    /// Change parts of a template. The other parts stay as they are, and Meta reviews the template
-    /// again.
-    ///
-    /// --button replaces all buttons, and --components replaces the whole content.
-    #[command(after_help = examples(&[
-        r#"zajil template channel edit autumn_offer --number shop --footer "Reply STOP to opt out""#,
-    ]))]
-    #[command(visible_alias = "update")]
-    Edit {
-        #[command(flatten)]
-        draft: Draft,
-        #[command(flatten)]
-        removals: Removals,
-    },
-    /// Manage opt-out buttons: the quick reply buttons that opt a person out when they are tapped.
-    #[command(subcommand)]
-    StopButton(StopButtonAction),
-    /// Unpause a template that Meta has paused, and send the messages that are waiting for it.
-    Unpause(Named),
-    /// Delete a template at Meta, for all numbers of the business account. Its name cannot be used
-    /// again for 30 days.
-    #[command(after_help = examples(&["zajil template channel delete autumn_offer --number shop"]))]
-    Delete(Named),
-}
-
-#[derive(Args, Debug)]
-struct Named {
+pub struct Named {
     /// Name of the template, such as spring_sale.
-    name: String,
-    /// Name or id of a number in the WhatsApp Business account that owns the template.
+    pub(super) name: String,
+    /// Name or id of a number in the WhatsApp Business account that owns the template. For an
+    /// existing template, it is required only if several numbers have the template.
     #[arg(long = "number", alias = "instance", value_name = "NAME")]
-    instance: String,
+    pub(super) instance: Option<String>,
     /// Language of the template, such as ar or en_US. For an existing template, it is required only
     /// if the template exists in several languages.
     #[arg(long)]
@@ -111,9 +50,9 @@ struct Named {
 }
 
 #[derive(Args, Debug)]
-struct Draft {
+pub struct Draft {
     #[command(flatten)]
-    named: Named,
+    pub(super) named: Named,
     /// What the template is for. The category decides what Meta charges for a message.
     #[arg(long, value_parser = TemplateCategory::WORDS.to_vec())]
     category: Option<String>,
@@ -146,46 +85,79 @@ macro_rules! drafted {
     };
 }
 
-pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> Result<()> {
-    let template = match args.action {
-        None => return list(client, args.list.instance.as_deref(), args.list.sync, json).await,
-        Some(ChannelAction::List(own)) => {
-            let instance = own.instance.or(args.list.instance);
-            return list(
-                client,
-                instance.as_deref(),
-                own.sync || args.list.sync,
-                json,
-            )
-            .await;
-        }
-        Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
-        Some(ChannelAction::Create { draft, special }) => {
-            let content = draft
-                .content
-                .apply(client, TemplateComponents::default())
-                .await?;
-            let body = special.add_to(drafted!(NewChannelTemplate, draft, content));
-            post(client, CreateChannelTemplate::call(body)).await?
-        }
-        Some(ChannelAction::Edit { draft, removals }) => edit(client, draft, &removals).await?,
-        Some(ChannelAction::StopButton(action)) => {
-            return stop_buttons::run(client, action, json).await;
-        }
-        Some(ChannelAction::Unpause(named)) => {
-            post(client, UnpauseChannelTemplate::call(named.body())).await?
-        }
-        Some(ChannelAction::Delete(named)) => {
-            output::warnings(&post(client, DeleteChannelTemplate::call(named.body())).await?);
-            output::print_done(&format!("deleted {}", named.name), json)?;
-            return Ok(());
-        }
-    };
-    output::warnings(&template);
-    Ok(output::print_reply(&template, json, text)?)
+pub(super) async fn create(
+    client: &NodeClient,
+    draft: Draft,
+    special: SpecialArgs,
+    json: bool,
+) -> Result<()> {
+    let error = "a template belongs to the business account of a number: add --number";
+    ensure!(draft.named.instance.is_some(), UsageError(error.to_owned()));
+    let content = draft
+        .content
+        .apply(client, TemplateComponents::default())
+        .await?;
+    let body = special.add_to(drafted!(NewChannelTemplate, draft, content));
+    print(
+        &post(client, CreateChannelTemplate::call(body)).await?,
+        json,
+    )
+}
+
+pub(super) async fn unpause(client: &NodeClient, mut named: Named, json: bool) -> Result<()> {
+    named.find_number(client).await?;
+    print(
+        &post(client, UnpauseChannelTemplate::call(named.body())).await?,
+        json,
+    )
+}
+
+pub(super) async fn delete(client: &NodeClient, mut named: Named, json: bool) -> Result<()> {
+    // The user may mean a saved text with the same name, and a deletion at Meta cannot be undone.
+    if named.instance.is_none() && super::saved::find(client, &named.name).await?.is_some() {
+        let error = "a saved text cannot be deleted. To delete Meta's template, add --number";
+        return Err(UsageError(error.to_owned()).into());
+    }
+    named.find_number(client).await?;
+    output::warnings(&post(client, DeleteChannelTemplate::call(named.body())).await?);
+    Ok(output::print_done(
+        &format!("deleted {}", named.name),
+        json,
+    )?)
+}
+
+pub(super) fn print(template: &Reply<ListedChannelTemplate>, json: bool) -> Result<()> {
+    output::warnings(template);
+    Ok(output::print_reply(template, json, text)?)
 }
 
 impl Named {
+    /// Without `--number`, selects the only number that has the template.
+    pub(super) async fn find_number(&mut self, client: &NodeClient) -> Result<()> {
+        if self.instance.is_some() {
+            return Ok(());
+        }
+        let name = &self.name;
+        let all = client.call(ListChannelTemplates::call()).await?.data;
+        let found = all.into_iter().filter(|template| *template.name == **name);
+        let mut numbers = BTreeSet::from_iter(found.map(|template| template.instance.name));
+        ensure!(
+            !numbers.is_empty(),
+            NotFound(format!(
+                "found no template {name}: `zajil template sync` fetches the latest ones"
+            ))
+        );
+        ensure!(
+            numbers.len() == 1,
+            UsageError(format!(
+                "several numbers have {name}. Choose one with --number: {}",
+                shown(&numbers)
+            ))
+        );
+        self.instance = numbers.pop_first();
+        Ok(())
+    }
+
     fn body(&self) -> Fields<NamedChannelTemplate> {
         NamedChannelTemplate::fields()
             .instance(&self.instance)
@@ -194,27 +166,7 @@ impl Named {
     }
 }
 
-pub(super) async fn list(
-    client: &NodeClient,
-    instance: Option<&str>,
-    sync: bool,
-    json: bool,
-) -> Result<()> {
-    let templates = if sync {
-        let body = SyncTemplates::fields().instance(instance);
-        post(client, SyncChannelTemplates::call(body)).await?
-    } else {
-        client
-            .call(ListChannelTemplates::call().instance(instance))
-            .await?
-    };
-    if !sync && !json && templates.data.is_empty() {
-        eprintln!("To read them from WhatsApp: zajil template channel list --number NAME --sync");
-    }
-    Ok(output::print_table(&templates, LIST_COLUMNS, json)?)
-}
-
-async fn edit(
+pub(super) async fn edit(
     client: &NodeClient,
     draft: Draft,
     removals: &Removals,
@@ -238,7 +190,7 @@ async fn edit(
     ensure!(
         needs_review,
         "this changes no part of the template: give an option such as --body. To turn a button \
-         into an opt-out button without a review, use `zajil template channel stop-button create`"
+         into an opt-out button without a review, use `zajil template stop-button create`"
     );
     let content = draft.content.apply(client, kept).await?;
     let keeps_file = content
@@ -256,7 +208,7 @@ async fn edit(
     edited
 }
 
-async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
+pub(super) async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
     let (template, value) = find(client, named).await?;
     if let Some(warning) = template.warning() {
         output::warning(&warning.to_string());
@@ -275,7 +227,7 @@ async fn find(client: &NodeClient, named: &Named) -> Result<(ListedChannelTempla
     let mut found = Vec::from_iter(entries(all).filter(|template| is_meant(&template.data)));
     ensure!(
         !found.is_empty(),
-        "there is no such template: `zajil template channel list` shows the templates"
+        "there is no such template: `zajil template list` shows the templates"
     );
     ensure!(
         found.len() == 1,
@@ -285,7 +237,10 @@ async fn find(client: &NodeClient, named: &Named) -> Result<(ListedChannelTempla
     Ok((template.data, template.json))
 }
 
-async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<R::Data>> {
+pub(super) async fn post<R: JsonRoute>(
+    client: &NodeClient,
+    call: Call<R>,
+) -> Result<Reply<R::Data>> {
     let reply = client.call(call).await;
     reply.map_err(|error| explain_instances(error, "instance", "--number"))
 }

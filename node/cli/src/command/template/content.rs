@@ -53,7 +53,7 @@ pub(super) struct ContentArgs {
 
 /// The parts that an edit removes.
 #[derive(Args, Debug)]
-pub(super) struct Removals {
+pub struct Removals {
     /// Remove the line or file above the text.
     #[arg(long, conflicts_with_all = ["header", "media", "components"])]
     no_header: bool,

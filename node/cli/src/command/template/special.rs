@@ -6,7 +6,7 @@ use zajil_contract::channel_templates::NewChannelTemplate;
 use zajil_contract::route::Fields;
 
 #[derive(Args, Debug)]
-pub(super) struct SpecialArgs {
+pub struct SpecialArgs {
     /// Copy the content from this template in Meta's template library, such as delivery_update_1.
     #[arg(long, value_name = "NAME")]
     library: Option<String>,

@@ -1,4 +1,4 @@
-//! `zajil template channel stop-button`: declares which quick replies opt a person out.
+//! `zajil template stop-button`: declares which quick replies opt a person out.
 
 use anyhow::Result;
 use clap::Subcommand;
@@ -18,14 +18,14 @@ const COLUMNS: &[Column<DeclaredStopButton>] = &[
 ];
 
 #[derive(Debug, Subcommand)]
-pub(super) enum StopButtonAction {
+pub enum StopButtonAction {
     /// List all opt-out buttons, even if their template has since been edited or deleted.
     List,
     /// Turn a quick reply button into an opt-out button, so that tapping it opts the person out.
     ///
     /// This applies to all numbers, and also to people who tapped the button earlier. Meta does not
     /// need to review the change.
-    #[command(name = "create", alias = "add")]
+    #[command(name = "create")]
     Add {
         /// Name of the template.
         name: String,
@@ -41,7 +41,7 @@ pub(super) enum StopButtonAction {
     },
     /// Turn an opt-out button back into an ordinary button. If its label is a stop phrase such as
     /// STOP, a tap still opts the person out.
-    #[command(name = "delete", alias = "remove")]
+    #[command(name = "delete")]
     Remove {
         /// Name of the template.
         name: String,

@@ -5,7 +5,7 @@ use zajil_contract::words::{BatchState, Duplicates, Status};
 
 use crate::output::{shown, shown_time};
 
-pub(super) fn text(detail: &BatchDetail) -> String {
+pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
     let batch = &detail.batch;
     if let Some(why) = &batch.unconfirmed {
         return format!("{}\n", shown(why));
@@ -25,7 +25,7 @@ pub(super) fn text(detail: &BatchDetail) -> String {
         complete(batch),
         start(batch),
         later(detail),
-        attempts(detail),
+        note.or_else(|| attempts(detail)),
     ];
     let retries = detail
         .retry_options

@@ -1,0 +1,210 @@
+//! The obvious command does the obvious thing, and a terminal shows only what matters.
+
+use std::io::Write;
+use std::net::TcpStream;
+
+use axum::routing::get;
+use clap::Parser;
+use http::StatusCode;
+use serde_json::json;
+use zajil_node::cli::Cli;
+
+use super::names::Shop;
+use super::process::{create_key, run, stderr, stdout, url};
+
+/// What a reader of the tutorial has typed.
+const GUESSES: &str = "key list,key revoke web,message cancel 1,opt-out delete +1,\
+    contact import a.csv,person erase +1,user create a@b.c,number update a --rate 1/s,webhook list,\
+    media upload a.png,campaign show a,template list --number a,template sync,group list,\
+    number update a --secret b=@c,webhook replay 1 --since 2027-03-12T09:00:00Z,opt-out export,\
+    backup verify a";
+
+fn parses(line: &str) -> bool {
+    Cli::try_parse_from(format!("zajil {line}").split(' ')).is_ok()
+}
+
+#[test]
+fn guesses_of_a_new_user_are_commands() {
+    for guess in GUESSES.split(',') {
+        assert!(parses(guess), "{guess}");
+    }
+}
+
+#[test]
+fn ambiguous_verbs_are_refused() {
+    assert!(parses("contacts rm a"));
+    assert!(!parses("contact group rm a") && !parses("campaign stop a"));
+}
+
+#[test]
+fn name_means_the_campaign_with_its_retries() {
+    let shop = Shop::start();
+    shop.json("number pause my-instance");
+    let first = shop.draft("--content Hi")["id"].take();
+    shop.json("campaign start guests");
+    shop.json("campaign cancel guests");
+    let retry = shop.json("campaign retry guests --reason cancelled")["id"].take();
+
+    assert_eq!(shop.json("campaign start guests")["id"], retry);
+    assert_eq!(shop.json("campaign show guests")["by_status"]["pending"], 1);
+    let by_id = format!("campaign show {first}");
+    assert_eq!(shop.json(&by_id)["by_status"]["cancelled"], 1);
+    let screen = shop.screen(&by_id);
+    assert!(
+        screen.contains("pending 1") && screen.contains("(running)"),
+        "{screen}"
+    );
+    assert!(shop.text("campaign report guests").contains(",pending,"));
+    let messages = shop.json("message list --campaign guests");
+    assert_eq!(messages.as_array().map(Vec::len), Some(2));
+    for verb in ["pause", "resume", "cancel"] {
+        assert_eq!(shop.json(&format!("campaign {verb} guests"))["id"], retry);
+    }
+    let again = shop.json("campaign retry guests --reason cancelled");
+    assert_eq!(again["taken"], 1);
+}
+
+#[test]
+fn options_and_keys_take_names() {
+    let shop = Shop::start();
+    let id = shop.draft("--content Hi")["id"].take();
+    let key = shop.json("key create web")["id"].take();
+    shop.json("user create a@example.com --role viewer");
+    shop.json("campaign cancel guests");
+
+    let rest = shop.json(
+        "campaign send --number my-instance --content Hi --draft --from-campaign guests:cancelled",
+    );
+
+    assert_eq!(rest["audience"]["batches"][0]["batch_id"], id);
+    assert_eq!(shop.json("user show a@example.com")["role"], "viewer");
+    assert_eq!(shop.json("key show web")["id"], key);
+    shop.json("key revoke web");
+    shop.assert_fails("key show web", 3, "found no key");
+    assert!(shop.text(&format!("key show {key}")).contains("\nrevoked "));
+    shop.assert_fails(
+        "campaign send guests.csv --resume other",
+        3,
+        "found no campaign",
+    );
+}
+
+#[test]
+fn template_commands_reach_metas_templates() {
+    let shop = Shop::start();
+    let saved = shop.json("template create welcome Hi")["id"].take();
+
+    let synced = shop.json("template sync");
+
+    assert_eq!(shop.json("template list --meta"), synced);
+    assert_eq!(shop.json("template channel"), synced);
+    assert_eq!(
+        shop.json("template show order_update")["status"],
+        "approved"
+    );
+    assert_eq!(shop.json("template show welcome")["id"], saved);
+    assert!(stderr(&run(shop.path(), &["template", "list"])).contains("--meta"));
+    shop.assert_fails("template create a Hi --footer b", 2, "cannot be used");
+    shop.assert_fails("template create a --body Hi", 2, "--number");
+    shop.assert_fails("template delete welcome", 2, "saved text");
+    shop.json("number create second");
+    shop.json("template sync");
+    shop.assert_fails("template delete order_update", 2, "my-instance, second");
+}
+
+#[test]
+fn update_changes_rate_and_options_together() {
+    let shop = Shop::start();
+
+    let number = shop.json("number update my-instance --rate 3/s --option script={}");
+
+    assert_eq!(number["pacing"]["rate"]["count"], 3.0);
+    assert_eq!(number["transport_settings"]["script"], "{}");
+}
+
+#[test]
+fn report_has_semicolons_on_request() {
+    let shop = Shop::start();
+    shop.draft("--content Hi");
+
+    let [commas, semicolons] =
+        ["excel", "semicolons"].map(|flag| shop.text(&format!("campaign report guests --{flag}")));
+
+    assert_ne!(commas, semicolons);
+    assert_eq!(commas.replace("\",\"", "\";\""), semicolons);
+}
+
+#[test]
+fn terminal_shows_less_than_a_pipe() {
+    let shop = Shop::start();
+    shop.draft("--content Hi");
+
+    for (command, word) in [
+        ("status", "retention_sweep"),
+        ("campaign show guests", "sealed"),
+        ("campaign list", "rows"),
+    ] {
+        assert!(shop.text(command).contains(word), "{command}");
+        assert!(!shop.screen(command).contains(word), "{command}");
+    }
+    assert!(shop.screen("status").lines().count() <= 12);
+    assert!(shop.screen("status --all").contains("retention_sweep"));
+}
+
+#[test]
+fn status_shows_health_while_storage_fails() {
+    let health = json!({
+        "ready": false, "durability": "", "checks": { "store": { "ok": false, "detail": "timeout" } },
+    });
+    let output = with_node(
+        axum::Router::new().route(
+            "/readyz",
+            get(json!({ "success": true, "data": health }).to_string()),
+        ),
+        "status",
+    );
+
+    assert!(
+        stdout(&output).contains("Problems:\n  store: timeout\n"),
+        "{output:?}"
+    );
+    assert_eq!(output.status.code(), Some(5));
+}
+
+#[test]
+fn name_is_found_beyond_the_newest_campaigns() {
+    let shop = Shop::start();
+    let old = shop.draft("--content Hi");
+    let (key, api) = (create_key(shop.path()), url(shop.path(), "api"));
+    let body = r#"{"name": "newer", "instance": "my-instance", "content": "Hi"}"#;
+    let request = format!(
+        "POST /integration/v1/batches HTTP/1.0\r\nHost: localhost\r\nX-API-Key: {key}\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    for _ in 0..200 {
+        let mut node = TcpStream::connect(api.trim_start_matches("http://")).unwrap();
+        node.write_all(request.as_bytes()).unwrap();
+        let response = std::io::read_to_string(node).unwrap();
+        assert!(response.contains(" 201 "), "{response}");
+    }
+
+    assert_eq!(shop.json("campaign show guests")["id"], old["id"]);
+}
+
+/// Runs a command against a node on which all other routes are unavailable.
+fn with_node(routes: axum::Router, line: &str) -> std::process::Output {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime");
+    let listener = runtime
+        .block_on(tokio::net::TcpListener::bind("127.0.0.1:0"))
+        .expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("it is bound"));
+    let routes = routes.fallback(StatusCode::SERVICE_UNAVAILABLE);
+    std::thread::spawn(move || runtime.block_on(axum::serve(listener, routes).into_future()));
+    let line = format!("{line} --url {url} --operations-url {url} --token a");
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    run(folder.path(), &Vec::from_iter(line.split(' ')))
+}

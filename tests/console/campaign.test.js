@@ -70,6 +70,7 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   ]);
   const rows = readFileSync(await report.path(), "utf8");
   assert.equal(rows.slice(0, 2), '\ufeff"');
-  assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), people);
+  assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), [people[0], ...people]);
+  assert.match(rows, /"duplicate"/);
   assert.deepEqual(site.reached(), [...people, tester]);
 });

@@ -243,12 +243,7 @@ impl BatchSource<'_> {
                 *gaps.in_other_attempts.entry(batch).or_default() += 1;
                 continue;
             }
-            let judged = if self.wanted.with_attempts {
-                &best
-            } else {
-                &record
-            };
-            if !self.wanted.selects(&judged.state) {
+            if !self.wanted.selects_among(&record.state, &best.state) {
                 continue;
             }
             // A follow-up is meant for people who have got the campaign.

@@ -109,7 +109,8 @@ impl ChangeBatch {
         if new.start_at != record.start_at {
             check_new_start(record, new.start_at, now)?;
         }
-        if new.rules.max_people != record.rules.max_people && state != BatchState::Draft {
+        let has_use_for_limit = state == BatchState::Draft || record.life.takes_rows();
+        if new.rules.max_people != record.rules.max_people && !has_use_for_limit {
             return Err(problem::batch_started().at("max_people").into());
         }
         if (new.start_at, new.rules.end_at) != (record.start_at, record.rules.end_at) {

@@ -242,7 +242,8 @@ impl Check {
         }
         let findings = Box::pin(self.read_findings()).await?;
         let counts = findings.counts();
-        let refusal = TooManyPeople::of(counts.recipients + counts.unclear, limit);
+        let people = counts.recipients + counts.unclear + counts.lost_outcomes;
+        let refusal = TooManyPeople::of(people, limit);
         let pause = life.pause_by_check(counts);
         if refusal.is_none() && pause.is_none() {
             Box::pin(self.skip_rows(&findings)).await?;

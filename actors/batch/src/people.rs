@@ -167,6 +167,7 @@ impl Batches {
     ) -> Result<PersonSet, BatchError> {
         let mut reader = self
             .read_audience(record.account, &record.exclude)
+            .for_batch(record)
             .for_exclusion();
         let mut people = Box::pin(self.cancelled_people(record)).await?;
         while let Some(rows) = reader.next_block().await? {

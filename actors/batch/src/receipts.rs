@@ -1,5 +1,5 @@
-//! Stores a receipt for each uploaded block of rows. A receipt lists the people who said no, and
-//! has a digest of every row, which tells a repeated upload from a different list.
+//! Stores a receipt for each uploaded block of rows. A receipt lists the people who said no or were
+//! left out, and has a digest of every row, which tells a repeated upload from a different list.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ use zajil_model::id::BatchId;
 use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError, Table};
 
-use super::{BLOCK_ROWS, BatchError, Batches, DeclinedRow, UploadRow, store};
+use super::{BLOCK_ROWS, BatchError, Batches, DeclinedRow, LeftOutRow, UploadRow, store};
 
 /// Rows whose receipts share a partition, and are read together: 50 kB, or 1 MB if all say no. Part
 /// of the stored keys.
@@ -30,13 +30,19 @@ pub const RECEIPTS: TypedTable<(BatchId, u64), u64, Receipt> = TypedTable::new(
 pub struct Receipt {
     digests: Vec<u32>,
     pub(super) declined: Vec<DeclinedRow>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) left_out: Vec<LeftOutRow>,
 }
 
 impl Receipt {
     pub(super) fn new(rows: &[UploadRow], declined: Vec<DeclinedRow>) -> Self {
         let filled = rows.iter().take_while(|row| !row.is_blank());
         let digests = filled.map(digest).collect();
-        Self { digests, declined }
+        Self {
+            digests,
+            declined,
+            left_out: Vec::new(),
+        }
     }
 
     pub(super) fn to_write(&self, batch: BatchId, first: u64) -> RowWrite {

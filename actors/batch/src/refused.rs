@@ -10,7 +10,7 @@ use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::store::{BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
-use super::{BatchError, BatchRecord, Batches, DeclinedRow, RefusedRow, RowSource};
+use super::{BatchError, BatchRecord, Batches, RefusedRow, RowSource};
 
 /// The newest batch of an account whose refused rows and cells are deleted.
 pub const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
@@ -36,7 +36,7 @@ impl Batches {
             .await?)
     }
 
-    /// Returns the refused rows that name a person, and the rows that say no for them. They have no
+    /// Returns the refused rows that name a person, and their rows that were left out. They have no
     /// index, so this reads all.
     #[boxed]
     pub async fn refused_of(
@@ -82,10 +82,19 @@ impl Batches {
                 }
                 let mut declined = self.declined_rows(&batch).await?;
                 while batch.life.created_at > since
-                    && let Some(mut rows) = declined.next_page().await?
+                    && let Some((nos, others)) = declined.next_with_left_out().await?
                 {
-                    rows.retain(|row| keys.contains(&row.recipient.opt_out_key()));
-                    let own = rows.iter().filter_map(as_refused);
+                    let nos = nos
+                        .iter()
+                        .map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));
+                    let others = others
+                        .iter()
+                        .map(|row| (&row.recipient, row.row, ["left_out", row.why.label()]));
+                    // The row of an earlier draft has no number, and is found under that draft.
+                    let own = nos
+                        .chain(others)
+                        .filter(|(recipient, ..)| keys.contains(&recipient.opt_out_key()))
+                        .filter_map(|(recipient, row, why)| Some(as_refused(recipient, row?, why)));
                     found.extend(own.map(|row| (batch.id, batch.life.created_at, row)));
                 }
             }
@@ -217,18 +226,17 @@ pub(super) fn names(
     parts.any(|part| is_named(part.trim()) || is_named(&format!("+{}", part.trim())))
 }
 
-/// Returns `None` for the row of an earlier draft, which is found under that draft.
-fn as_refused(declined: &DeclinedRow) -> Option<RefusedRow> {
+fn as_refused(recipient: &Address, row: u64, [field, why]: [&str; 2]) -> RefusedRow {
     let fields = vec![
-        ("recipient".to_owned(), declined.recipient.to_string()),
-        ("no_consent".to_owned(), declined.scope.label().to_owned()),
+        ("recipient".to_owned(), recipient.to_string()),
+        (field.to_owned(), why.to_owned()),
     ];
-    Some(RefusedRow {
-        row: declined.row?,
+    RefusedRow {
+        row,
         errors: Vec::new(),
         source: RowSource {
             fields,
             ..RowSource::default()
         },
-    })
+    }
 }

@@ -115,7 +115,12 @@ async fn copy(
     };
     let audience = lookup.find(body).await?;
     call.warn(warnings);
-    copy_rows(call, record, &audience, None).await
+    // An interrupted copy goes on as it has begun.
+    let begun = record
+        .copying
+        .as_ref()
+        .filter(|begun| begun.has_sources_of(&audience));
+    copy_rows(call, record, begun.unwrap_or(&audience), None).await
 }
 
 /// Copies an audience into a batch. In a replacement, the rows that it keeps come first.

@@ -8,7 +8,7 @@ use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, ch
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE, START_TOLERANCE};
+use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE};
 use zajil_model::column::Operator;
 use zajil_model::id::{BatchId, TemplateId};
 use zajil_model::instance::Instance;
@@ -120,10 +120,7 @@ pub(super) async fn complete_batch(
         report.add_ignored("purpose");
     }
     let mut warnings = report.into_warnings()?;
-    if body
-        .start_at
-        .is_some_and(|at| at + START_TOLERANCE < caller.now())
-    {
+    if body.start_at.is_some_and(|at| at < caller.now()) {
         warnings.push(problem::starts_at_once());
     }
     let mut exclude = Audience::default();

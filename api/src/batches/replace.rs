@@ -95,8 +95,11 @@ async fn revise(
         people = People::NewAudience;
         audience = find_sources(call, old, named, "audience.").await?;
     }
-    if people == People::SameLists && audience.is_empty() && !old.exclude.is_empty() {
-        call.warn([problem::excluded_rows_stay_out()]);
+    if people == People::SameLists && !old.exclude.is_empty() {
+        let uploads = call.batches().uploads_of(old).await?;
+        let has_list =
+            audience.is_empty() || uploads.iter().any(|(_, rows)| rows.has_excluded_list);
+        call.warn(has_list.then(problem::excluded_rows_stay_out));
     }
     let only = body
         .only

@@ -4,9 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign};
+use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost, LanguageResults};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::AccountId;
+use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{ButtonKey, Charge, MessageResult, ResultCounts};
 
@@ -14,6 +16,7 @@ use super::downloads::sender_names;
 use super::may_use;
 use super::view::show_batch_detail;
 use crate::auth::Caller;
+use crate::call::Context;
 use crate::cost::cost_of;
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
@@ -28,14 +31,19 @@ pub(crate) struct ButtonLabels {
 }
 
 /// Shows a batch in whose figures each row counts once, with the best outcome of all its attempts.
-pub(super) async fn show_with_attempts(
-    caller: &Caller,
-    mut view: BatchView,
-) -> Answer<BatchDetail> {
-    let campaign = find_campaign(caller, &view.record).await?;
-    let batches = caller.batches();
+pub(super) async fn show_with_attempts(call: &Context, mut view: BatchView) -> Answer<BatchDetail> {
+    let campaign = find_campaign(call, &view.record).await?;
+    let (batches, mut sent) = (call.batches(), 0_u64);
+    // This comes first, so that rows which leave meanwhile cause no warning.
+    if campaign.members.len() > 1 && campaign.members[0].id == view.record.id {
+        for member in &campaign.members {
+            sent += count_sent(&batches.counts(member).await?);
+        }
+    }
     batches.include_attempts(&mut view, &campaign).await?;
-    Ok(show_merged(caller, &view, &campaign.members).await)
+    let further = sent.saturating_sub(count_sent(&view.counts));
+    call.warn((further > 0).then(|| problem::attempts_sent_more(further)));
+    Ok(show_merged(call, &view, &campaign.members).await)
 }
 
 /// Shows a view that has the figures of several batches.
@@ -181,6 +189,12 @@ impl ButtonLabels {
         taps.sort_by_key(|taps| Reverse(taps.count));
         taps
     }
+}
+
+const fn count_sent(counts: &StatusCounts) -> u64 {
+    counts[Status::Sent as usize]
+        + counts[Status::Delivered as usize]
+        + counts[Status::Read as usize]
 }
 
 fn labels_of(template: &ChannelTemplate) -> Vec<String> {

@@ -89,13 +89,19 @@ impl SourceLookup<'_> {
             }
             why => self.warnings.extend(why),
         }
+        // Somebody who names a later attempt means only that one, and `again` asks for the people
+        // of other attempts.
+        let relatives = self.caller.batches().relatives(&record).await?;
+        let means_campaign = rows.outcome.is_reaction()
+            && relatives.ancestors.is_empty()
+            && rows.again != Some(true);
         let found = EarlierRows {
             translated_buttons: button
                 .iter()
                 .flat_map(|label| labels.translations_of(label))
                 .collect(),
             button,
-            with_attempts: rows.with_attempts == Some(true),
+            with_attempts: rows.with_attempts.unwrap_or(means_campaign),
             again: rows.again == Some(true),
             ..EarlierRows::of(record.id, rows.outcome)
         };

@@ -105,8 +105,17 @@ async fn warnings_of_language(
         None => Some(problem::template_gone(&sender.name)),
     });
     let rises = rises.then(problem::price_rises);
-    [rises, max_price.map(problem::max_price), unsendable]
-        .into_iter()
-        .flatten()
-        .collect()
+    let repeated = own
+        .components()
+        .repeated_quick_reply()
+        .map(problem::button_label_repeated);
+    [
+        rises,
+        max_price.map(problem::max_price),
+        repeated,
+        unsendable,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }

@@ -56,6 +56,7 @@ pub(crate) fn sentence(cause: PauseCause) -> Problem {
         (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
         (PauseRule::AudienceGone, _) => match cause.by_check {
             Some(CheckPause::Unclear(rows)) => problem::paused_by_unclear_cells(rows),
+            Some(CheckPause::LostOutcomes(rows)) => problem::paused_by_lost_outcomes(rows),
             Some(CheckPause::LeftFilter) => problem::paused_by_filter(),
             Some(CheckPause::LeftGroups) | None => problem::paused_by_audience(),
         },

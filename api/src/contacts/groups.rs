@@ -50,11 +50,22 @@ pub(super) async fn name_contact_group(call: &Call<NameContactGroup>) -> Answer<
     Ok(show_contact_group(group, group_size(call, call.id).await?))
 }
 
+/// The name goes last, so that an interrupted deletion can be repeated.
 pub(super) async fn delete_contact_group(call: &Call<DeleteContactGroup>) -> Answer<Nothing> {
-    call.directory()
-        .delete_group_name(call.account, call.id)
-        .await?;
-    Ok(())
+    let (directory, account, id) = (call.directory(), call.account, call.id);
+    let named = directory.contact_groups(account).await?;
+    if !named.iter().any(|group| group.id == id) {
+        return Err(directory::DirectoryError::NotFound("group").into());
+    }
+    if let Some(batch) = call.batches().using_group(account, id).await? {
+        return Err(problem::group_in_use(batch).into());
+    }
+    if call.query.clear == Some(true) {
+        call.rows().disk_pressure().require_none()?;
+        let cleared = directory.clear_group(account, id).await;
+        cleared.inspect_err(|_| call.may_have_changed())?;
+    }
+    Ok(directory.delete_group_name(account, id).await?)
 }
 
 pub(super) async fn group_size(caller: &Caller, group: i64) -> Answer<Option<u64>> {

@@ -205,7 +205,10 @@ async fn results_with_attempts_count_each_row_once() {
 
     let plain = show(&server, first).await;
     let path = format!("/batches/{first}?with_attempts=true");
-    let all = server.get(&path).await.data();
+    let all = server.get(&path).await;
+    // The second row was delivered twice.
+    assert_eq!(all.cause("attempts_sent_more")["values"]["rows"], "1");
+    let all = all.data();
     let path = format!("/batches/{first}/report.csv?with_attempts=true&status=delivered");
     let report = server.get(&format!("{path}&columns=list")).await.text;
 
@@ -225,16 +228,17 @@ async fn results_with_attempts_count_each_row_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn outcomes_cover_the_attempts_on_request() {
+async fn outcomes_cover_the_attempts_by_default() {
     let server = TestServer::new().await;
     let (first, retry) = retried(&server).await;
     finish_with(&server, retry, [vec![Read], vec![Delivered], vec![DROPPED]]).await;
 
     for (outcome, with_attempts, rows) in [
-        ("not_read", false, 0),
-        ("not_read", true, 1),
-        ("read", true, 2),
-        ("failed", false, 1),
+        ("not_read", Some(false), 0),
+        ("not_read", None, 1),
+        ("read", None, 2),
+        ("failed", None, 1),
+        ("failed", Some(true), 1),
     ] {
         let mut audience = rows_of(first, outcome);
         audience["batches"][0]["with_attempts"] = json!(with_attempts);
@@ -242,9 +246,29 @@ async fn outcomes_cover_the_attempts_on_request() {
         let shown = preview(&server, batch("Remember"), audience).await;
 
         assert_eq!(shown.data()["counts"]["taken"], rows, "{outcome}");
-        let is_partial = outcome == "not_read" && !with_attempts;
+        let is_partial = with_attempts == Some(false);
         assert_eq!(shown.has_cause("source_retried"), is_partial);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn exclusion_covers_a_reply_to_either_attempt() {
+    let server = TestServer::new().await;
+    let (first, retry) = retried(&server).await;
+    let replied = MessageEvent::Result(MessageResult::Replied);
+    finish_with(
+        &server,
+        retry,
+        [vec![Read], vec![Read, replied], vec![Read]],
+    )
+    .await;
+    report_events(&server, first, [vec![], vec![Delivered, replied]]).await;
+    let mut new = batch("{{name}}");
+    new["exclude"] = rows_of(first, "replied");
+
+    let id = filled(&server, new, GUESTS).await;
+
+    assert_eq!(messages(&server, id).await.1.concat(), "ADEFG");
 }
 
 #[tokio::test(start_paused = true)]

@@ -30,6 +30,13 @@ async fn send(server: &TestServer, id: BatchId) -> Vec<String> {
     fates(server, id).await
 }
 
+/// Does not exclude the people of other attempts, so that only the check at sending finds them.
+fn own_rows(id: BatchId, outcome: &str) -> Value {
+    let mut rows = rows_of(id, outcome);
+    rows["batches"][0]["with_attempts"] = false.into();
+    rows
+}
+
 fn id_of(batch: &Value) -> BatchId {
     BatchId::new(batch["id"].as_u64().unwrap()).unwrap()
 }
@@ -40,7 +47,7 @@ async fn retry_and_rest_of_a_group_reach_people_once() {
         let server = with_club(2).await;
         let first = to_club(&server, json!({})).await;
         let retry = cancel_and_retry(&server, first).await;
-        let rest = to_club(&server, json!({ "exclude": rows_of(first, "delivered") })).await;
+        let rest = to_club(&server, json!({ "exclude": own_rows(first, "delivered") })).await;
 
         assert_eq!(
             send(&server, [retry, rest][winner]).await,
@@ -59,8 +66,8 @@ async fn two_lists_send_each_row_once_also_to_new_people() {
     let rows = [(1, "Ali"), (1, "Sara"), (2, "Omar")];
     let first = to_list(&server, &rows[..2], Value::Null).await;
     post(&server, first, "cancel", json!({})).await;
-    let earlier = to_list(&server, &rows, rows_of(first, "delivered")).await;
-    let later = to_list(&server, &rows[1..], rows_of(first, "delivered")).await;
+    let earlier = to_list(&server, &rows, own_rows(first, "delivered")).await;
+    let later = to_list(&server, &rows[1..], own_rows(first, "delivered")).await;
     let retry = cancel_and_retry(&server, later).await;
 
     assert_eq!(
@@ -81,7 +88,7 @@ async fn repetition_on_purpose_reaches_people_again() {
     let mut again = rows_of(first, "delivered");
     again["batches"][0]["again"] = true.into();
 
-    for exclude in [again, rows_of(first, "read")] {
+    for exclude in [again, own_rows(first, "read")] {
         let id = to_club(&server, json!({ "exclude": exclude })).await;
 
         assert_eq!(send(&server, id).await, ["01 sent"]);

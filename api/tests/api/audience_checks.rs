@@ -189,7 +189,6 @@ async fn other_sources_and_lists_keep_their_people() {
     change_group(&server, CLUB, "add", 1).await;
     change_group(&server, 7, "add", 2).await;
     change_group(&server, BUYERS, "add", 9).await;
-    server.delete(&format!("/contact-groups/{BUYERS}")).await;
     post(&server, id, "start", Value::Null).await;
 
     let expected = "01 sent, 02 sent, 03 left_group, 04 sent, 08 sent, 09 excluded";

@@ -270,7 +270,9 @@ async fn start_in_the_past_is_never_silent() {
         ["start_at"]
     );
     assert_eq!(change("2027-01-15T07:59:00Z").await.status, 200);
-    let made = create(&server, "start_at", json!("2027-01-12T08:00:00Z")).await;
+    let late = create(&server, "start_at", json!("2027-01-15T07:00:00Z")).await;
+    assert_eq!(late.invalid_fields(), ["start_at"]);
+    let made = create(&server, "start_at", json!("2027-01-15T07:59:00Z")).await;
     assert!(made.has_cause("starts_at_once"), "{}", made.text);
 }
 

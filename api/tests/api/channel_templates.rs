@@ -136,6 +136,32 @@ async fn columns_fill_the_cards_of_a_carousel() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn batch_warns_of_cards_with_the_same_button() {
+    for (second, label) in [("Buy", json!("Buy")), ("Buy red", Value::Null)] {
+        let server = TestServer::new().await;
+        let cards = ["Buy", second].map(|text| {
+            let header = json!({ "type": "HEADER", "format": "IMAGE", "example": { "header_handle": ["4::a"] } });
+            let button = json!({ "type": "QUICK_REPLY", "text": text });
+            json!({ "components": [header, { "type": "BUTTONS", "buttons": [button] }] })
+        });
+        let mut template = sale("en", "Hello");
+        template["components"] =
+            json!([template["components"][0], { "type": "CAROUSEL", "cards": cards }]);
+        server.post("/channel-templates", template).await.data();
+        let mut batch = carousel(&["https://shop.example/a.png"; 2]);
+        batch["channel_template"]["name"] = json!("sale");
+
+        let made = server.post("/batches", batch).await;
+
+        assert_eq!(made.status, 201, "{}", made.text);
+        assert_eq!(
+            made.cause("button_label_repeated")["values"]["label"],
+            label
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn batch_with_a_missing_card_is_refused() {
     let server = TestServer::new().await;
 

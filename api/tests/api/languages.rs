@@ -246,7 +246,7 @@ async fn taps_add_up_across_languages_and_retries() {
     );
     tapped["batches"][0]["button"] = json!("show me");
     take(&server, next, tapped).await;
-    assert_eq!(messages(&server, next).await.1, ["A", "B"]);
+    assert_eq!(messages(&server, next).await.1, ["A", "B", "C"]);
 }
 
 #[tokio::test]

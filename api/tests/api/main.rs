@@ -5,6 +5,7 @@ mod attempts;
 mod attempts_at_sending;
 mod audience_checks;
 mod audience_filters;
+mod audience_limits;
 mod audience_waits;
 mod audiences;
 mod audit;

@@ -123,6 +123,20 @@ impl Audience {
         add_missing(&mut self.batches, &other.batches);
     }
 
+    /// Whether both name the same sources, with or without their attempts.
+    pub fn has_sources_of(&self, other: &Self) -> bool {
+        let plain = |rows: &EarlierRows| EarlierRows {
+            with_attempts: false,
+            ..rows.clone()
+        };
+        self.groups == other.groups
+            && self
+                .batches
+                .iter()
+                .map(plain)
+                .eq(other.batches.iter().map(plain))
+    }
+
     /// Whether a person who was copied from this kind of source can cease to belong to it.
     pub fn can_lose(&self, kind: SourceKind) -> bool {
         match kind {
@@ -177,6 +191,17 @@ impl EarlierRows {
         }
     }
 
+    /// Judges a row by its own message, and by the `best` one among its attempts. A reaction to the
+    /// first still counts when the person has ignored a second one.
+    pub fn selects_among(&self, own: &MessageState, best: &MessageState) -> bool {
+        match self.outcome {
+            _ if !self.with_attempts => self.selects(own),
+            RowOutcome::NotRead => self.selects(best) && !RowOutcome::Read.is_that_of(own),
+            RowOutcome::LastTapped if best.results.button.is_some() => self.selects(best),
+            outcome => self.selects(best) || (outcome.is_reaction() && self.selects(own)),
+        }
+    }
+
     pub fn selects(&self, state: &MessageState) -> bool {
         let tapped = match self.outcome {
             RowOutcome::LastTapped => state.results.last_button(),
@@ -210,6 +235,11 @@ impl RowOutcome {
                 | Self::Tapped
                 | Self::LastTapped
         )
+    }
+
+    /// Whether a person loses this outcome by a further reaction.
+    pub const fn is_temporary(self) -> bool {
+        matches!(self, Self::NotRead | Self::LastTapped)
     }
 
     fn is_that_of(self, state: &MessageState) -> bool {

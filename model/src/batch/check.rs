@@ -56,6 +56,8 @@ pub enum CheckPause {
     LeftFilter,
     /// The filter cannot judge this many recipients.
     Unclear(u64),
+    /// Retention may have deleted the outcomes for which this many recipients were chosen.
+    LostOutcomes(u64),
 }
 
 /// The waiting rows of a batch, and what a check would do with them.
@@ -66,6 +68,8 @@ pub struct CheckCounts {
     pub left_filter: u64,
     /// Rows of people who are [`Standing::Unclear`].
     pub unclear: u64,
+    /// Rows of people who were not found in an earlier batch that has lost rows.
+    pub lost_outcomes: u64,
     pub recipients: u64,
 }
 
@@ -153,6 +157,8 @@ impl Batch {
             None
         } else if rows.unclear > 0 {
             Some(CheckPause::Unclear(rows.unclear))
+        } else if rows.lost_outcomes > 0 {
+            Some(CheckPause::LostOutcomes(rows.lost_outcomes))
         } else if rows.recipients > 0 || (rows.left_groups + rows.left_filter) * 2 <= rows.waiting {
             None
         } else if rows.left_filter > rows.left_groups {

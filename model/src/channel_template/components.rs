@@ -6,6 +6,8 @@
 //! views into it. Reading never fails: a member that is missing or has another type counts as
 //! empty.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -67,6 +69,15 @@ impl TemplateComponents {
             }
         }
         labels
+    }
+
+    /// Returns a label that several quick replies have, as those of cards may.
+    pub fn repeated_quick_reply(&self) -> Option<&str> {
+        let mut seen = BTreeSet::new();
+        let replies = self
+            .buttons()
+            .filter(|button| button.kind() == ButtonKind::QuickReply);
+        replies.map(Button::text).find(|label| !seen.insert(*label))
     }
 
     /// Whether any variable has a name, such as `{{city}}`, instead of a number.

@@ -24,6 +24,8 @@ pub(super) struct Findings {
     pub(super) rows: BTreeMap<InstanceId, Vec<WaitingRow>>,
     /// What the check has found out about each person, by [`Person::key`].
     pub(super) people: FxHashMap<u64, Standing>,
+    /// Whether retention has deleted rows of a source, in an audience that people can leave.
+    has_lost_outcomes: bool,
 }
 
 #[derive(Debug)]
@@ -69,6 +71,7 @@ impl Findings {
                 Some(_) if self.people[&row.person] == Standing::Unclear => counts.unclear += 1,
                 Some(Reason::LeftGroup) => counts.left_groups += 1,
                 Some(Reason::NotInFilter) => counts.left_filter += 1,
+                Some(Reason::OutcomeChanged) if self.has_lost_outcomes => counts.lost_outcomes += 1,
                 Some(_) => {}
             }
         }
@@ -207,8 +210,13 @@ impl Check {
                 }
             }
         }
-        if !reader.gaps.deleted.is_empty() {
-            // Retention has deleted rows of a source, so nobody knows their outcomes any more.
+        if reader.gaps.deleted.is_empty() {
+            return Ok(());
+        }
+        let sources = self.record.checked_audience().batches;
+        findings.has_lost_outcomes = sources.iter().any(|rows| rows.outcome.is_temporary());
+        if !findings.has_lost_outcomes {
+            // Whoever has read or answered a message still has, when retention has deleted it.
             for row in findings.rows.values_mut().flatten() {
                 row.source = row.source.filter(|kind| *kind != SourceKind::Batch);
             }
@@ -219,7 +227,7 @@ impl Check {
     async fn read_exclusions(&self, findings: &mut Findings) -> Result<(), BatchError> {
         let exclude = self.record.checked_exclusions();
         let reader = self.batches.read_audience(self.record.account, &exclude);
-        let mut reader = reader.for_exclusion();
+        let mut reader = reader.for_batch(&self.record).for_exclusion();
         while let Some(block) = self.next_people(&mut reader, &mut |_, _| true).await? {
             for (_, person) in block {
                 findings.note(&person, Standing::Excluded);

@@ -5,6 +5,7 @@ use zajil_actors::batch::{
 };
 use zajil_actors::directory::Membership;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
+use zajil_model::batch::check::CheckPause;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{BatchId, ContactId};
 use zajil_model::refusal::Reason;
@@ -156,8 +157,18 @@ async fn pause_or_cancel_ends_a_counted_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rows_stay_if_retention_has_deleted_their_source() {
-    for (deleted, expected) in [(0, vec![Reason::OutcomeChanged]), (1, Vec::new())] {
+async fn reminder_pauses_if_retention_has_deleted_its_source() {
+    let skipped = &[Reason::OutcomeChanged][..];
+    for (outcome, deleted, pause, expected) in [
+        (RowOutcome::NotRead, 0, None, skipped),
+        (
+            RowOutcome::NotRead,
+            1,
+            Some(CheckPause::LostOutcomes(1)),
+            skipped,
+        ),
+        (RowOutcome::Replied, 1, None, &[][..]),
+    ] {
         let fixture = BatchFixture::new().await;
         let (account, batches) = (fixture.account.id, &fixture.batches);
         let (source, id) = (fixture.draft().await, fixture.draft().await);
@@ -170,10 +181,9 @@ async fn rows_stay_if_retention_has_deleted_their_source() {
         let key = RowKey::new(Table::Batches, partition, Vec::new());
         let write = RowWrite::put(key, rmp_serde::to_vec_named(&progress).unwrap());
         fixture.node.store.write(vec![write]).await.unwrap();
-        let unread = EarlierRows::of(source, RowOutcome::NotRead);
         let audience = Audience {
             groups: Vec::new(),
-            batches: vec![unread],
+            batches: vec![EarlierRows::of(source, outcome)],
         };
         copy_audience(batches, account, id, &audience).await;
         let source = RowSource {
@@ -192,6 +202,12 @@ async fn rows_stay_if_retention_has_deleted_their_source() {
 
         fixture.command(id, BatchCommand::Start).await;
 
+        let cause = fixture.view(id).await.record.pause_cause;
+        assert_eq!(cause.and_then(|cause| cause.by_check), pause);
+        if pause.is_some() {
+            assert_eq!(fixture.reasons(), []);
+            fixture.command(id, BatchCommand::Resume).await;
+        }
         assert_eq!(fixture.reasons(), expected);
         assert!(fixture.view(id).await.record.life.checked_at.is_some());
     }

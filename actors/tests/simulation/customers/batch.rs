@@ -200,6 +200,7 @@ impl SimulatedBatch {
             overruled: 0,
             not_in_filter: 0,
             has_filtered_list: false,
+            has_excluded_list: false,
             withdrawn: 0,
             rows_received: rows,
             accepted: accepted.len() as u64,

@@ -44,7 +44,9 @@ request_body! {
         /// With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the
         /// one that was tapped last. Default: any button.
         button: Option<Text<1, MAX_NAME>>,
-        /// Whether each row has the best outcome among all attempts of the batch. Default: false.
+        /// Whether each row has the best outcome among all attempts of the batch. Default: true,
+        /// unless `again` is set, the batch is itself a later attempt, or the outcome is `all`,
+        /// `cancelled`, `failed` or `expired`.
         with_attempts: Option<bool>,
         /// Whether unsent rows are taken even if another attempt has sent them, or is going to.
         /// In an exclusion: whether everybody who is not excluded gets the same message again.
@@ -91,7 +93,7 @@ pub struct ExcludedRows {
     /// With `tapped` or `last_tapped`: the label of the button.
     pub button: Option<String>,
     /// Whether each row has the best outcome among all attempts of the batch.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub with_attempts: bool,
     /// Whether unsent rows are taken even if another attempt has them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

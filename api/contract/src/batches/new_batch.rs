@@ -35,9 +35,11 @@ request_body! {
         /// Time to live of each message in seconds, counted from the start of the batch. 60 to
         /// 604,800 (default).
         ttl: Option<Ttl>,
-        /// Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.
+        /// Time at which the batch starts automatically (RFC 3339), at most 30 days ahead, and at
+        /// most 15 minutes ago.
         start_at: Option<Timestamp>,
-        /// The batch does not start if it would send to more people than this.
+        /// The batch does not start if it would send to more people than this. After the start, an
+        /// upload that would exceed the limit gets 422.
         max_people: Option<MaxPeople>,
         /// `checked` (default) skips people who have left the audience or are now excluded.
         /// `growing` also adds those who join its groups before the start. `fixed` does neither.

@@ -119,7 +119,7 @@ request_body! {
         rate: Setting<RateFields>,
         /// Replaces all your own rules for pausing the batch.
         auto_pause: Setting<AutoPauseRules>,
-        /// A draft does not start if it would send to more people than this.
+        /// As in `POST /batches`. It cannot change once the batch is both started and sealed.
         max_people: Option<Option<MaxPeople>>,
         /// `checked`, `growing` or `fixed`, as in `POST /batches`.
         audience_mode: Option<AudienceMode>,

@@ -155,17 +155,20 @@ routes! {
         reference: "Contacts" [200 = "The group."],
     }
 
-    /// Deletes the name of a group.
+    /// Deletes a named group.
     ///
-    /// Its contacts stay in it. To remove them, clear the group first.
+    /// Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
     DeleteContactGroup {
         delete_contact_group: DELETE "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
         audit: ContactGroupDeleted,
         path: [id: i64 (example "5")],
+        query: [clear: bool = "Whether its contacts leave it. By default, they keep its id"],
+        query_rule: |_, form| form.ignore_unknown(&["clear"]),
         returns: Nothing,
         message: "Group deleted successfully",
-        reference: "Contacts" [200 = "The name is deleted."],
+        reference: "Contacts" [200 = "The group is deleted."],
     }
 
     /// Adds contacts to a group.

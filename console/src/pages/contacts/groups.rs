@@ -2,8 +2,8 @@
 
 use askama::Template;
 use zajil_contract::contacts::{
-    ClearContactGroup, ContactGroup, ContactGroupName, CreateContactGroup, DeleteContactGroup,
-    ListContactGroups, NameContactGroup,
+    ContactGroup, ContactGroupName, CreateContactGroup, DeleteContactGroup, ListContactGroups,
+    NameContactGroup,
 };
 
 use crate::failure::{Failure, Outcome};
@@ -41,11 +41,8 @@ pub(crate) async fn rename(visit: &Visit) -> Outcome {
     visit.submit(call, "change", LIST).await
 }
 
-/// The name goes last, so that an interrupted deletion can be repeated.
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
-    let id = chosen(visit)?;
-    visit.api().get(ClearContactGroup::call(id)).await?;
-    let call = DeleteContactGroup::call(id);
+    let call = DeleteContactGroup::call(chosen(visit)?).clear(true);
     visit.submit(call, "delete", LIST).await
 }
 

@@ -67,8 +67,7 @@ pub enum GroupAction {
         #[arg(allow_negative_numbers = true)]
         group: String,
     },
-    /// Delete the name of a group. The group keeps its id and its members. To remove the members
-    /// too, run `zajil contact group clear` first.
+    /// Delete a group that no unfinished campaign uses. The contacts themselves are not deleted.
     Delete {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]
@@ -145,8 +144,10 @@ pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) ->
         }
         GroupAction::Delete { group } => {
             let id = id_of(client, &group).await?;
-            client.call(DeleteContactGroup::call(id)).await?;
-            output::print_done("the name of the group is deleted", json)?;
+            client
+                .call(DeleteContactGroup::call(id).clear(true))
+                .await?;
+            output::print_done("the group is deleted", json)?;
             return Ok(());
         }
         GroupAction::Create { name } => {

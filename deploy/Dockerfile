@@ -36,7 +36,8 @@ WORKDIR /var/lib/zajil
 ENV ZAJIL__NODE__DATA_DIR=/var/lib/zajil/data
 VOLUME /var/lib/zajil
 EXPOSE 8080 8081
-# This fails while the database is down, so callbacks must not depend on it: see docs/DEPLOY.md.
-HEALTHCHECK --interval=10s --start-period=60s CMD ["zajil", "ready"]
+# Some platforms route nothing to an unhealthy container, but a STOP must arrive even while the
+# database is down or the disk is full.
+HEALTHCHECK --interval=10s --start-period=60s CMD ["zajil", "ready", "--callbacks"]
 ENTRYPOINT ["zajil"]
 CMD ["serve", "--listen", "0.0.0.0:8080", "--operations-listen", "0.0.0.0:8081"]

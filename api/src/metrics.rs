@@ -18,7 +18,8 @@ zajil_model::metric_names! {
     gauge IN_FLIGHT = "zajil_http_in_flight",
         "HTTP requests that the node is currently handling.";
     counter REJECTED = "zajil_http_rejected_total",
-        "HTTP requests that the node refused, by `reason`.";
+        "HTTP requests that the node refused, by `reason`. `overload` counts all requests with the \
+         error `unavailable`, also while a number moves, a node stops or storage fails.";
     gauge CONNECTIONS = "zajil_http_connections",
         "HTTP connections that clients currently have open to this node.";
     counter ROWS = "zajil_http_upload_rows_total",

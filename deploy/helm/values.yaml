@@ -39,10 +39,10 @@ drainSeconds: 60
 # Time limit for a node to start. After a crash, a single node replays its log. With
 # `callbacksWithoutDatabase`, a pod counts as started only when it has loaded all opt-outs.
 startSeconds: 600
-# Recommended for a cluster on the Cloud API: pods that have lost the database stay in the service,
-# so that STOP replies still reach them. Such a pod also keeps receiving API requests, and may
-# respond to them with 503. Needs Zajil 0.5 or later: with an older image, no new pod becomes ready.
-callbacksWithoutDatabase: false
+# Pods that have lost the database stay in the service, so that STOP replies still reach them. Such
+# a pod also keeps receiving API requests, and may respond to them with 503. Needs Zajil 0.5 or
+# later, and has no effect if `image.tag` is an older version.
+callbacksWithoutDatabase: true
 # Fields that replace those of the chart's probes, such as `livenessProbe: {failureThreshold: 12}`.
 startupProbe: {}
 livenessProbe: {}

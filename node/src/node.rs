@@ -155,6 +155,9 @@ impl Node {
             let limit = START_WAIT.min(config.retention_pause);
             await_correction(&*clock, &*store, last_run, limit).await;
         }
+        if last_run.is_none() && config.shared.is_some() {
+            maintenance::inherit_record(&config, &*store).await;
+        }
         let token = operator_token(&config)?;
         #[cfg(not(feature = "cluster"))]
         let cluster_access = ClusterAccess::alone();

@@ -61,6 +61,9 @@ zajil_model::metric_names! {
     gauge CQL_PERSON_BACKLOG = "zajil_cql_person_index_backlog_seconds",
         "How far the index that finds a person's messages lags behind the logs, summed over this \
          node's shards. The index is up to date when the value is 0 on all nodes.";
+    gauge CQL_CERTIFICATE = "zajil_cql_certificate_end_time_seconds",
+        "Unix time at which a certificate for TLS to the database expires. The label `certificate` \
+         is `client`, or the address of a database server. The metric is absent without TLS.";
     gauge CQL_IN_FLIGHT = "zajil_cql_requests_in_flight",
         "Database requests that are still waiting for a response, by `kind`.";
 }
@@ -104,6 +107,10 @@ pub fn cql_answered(kind: &'static str, outcome: &'static str, took: Duration) {
 /// Counts a conditional write whose response was lost. Its outcome is read back.
 pub fn cql_unknown(what: &'static str) {
     counter!(CQL_UNKNOWN, "what" => what).increment(1);
+}
+
+pub fn cql_certificate_ends(certificate: String, at: Timestamp) {
+    gauge!(CQL_CERTIFICATE, "certificate" => certificate).set(at.as_seconds() as f64);
 }
 
 pub fn cql_shards(count: usize) {

@@ -141,7 +141,8 @@ class Installation(unittest.TestCase):
 
     def test_notes_recommend_only_options_that_are_off(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com"}
-        without = self.server.install("notes", CLUSTER | {"ingress": ingress})
+        off = {"ingress": ingress, "callbacksWithoutDatabase": False}
+        without = self.server.install("notes", CLUSTER | off)
         options = {"ingress": ingress | {"callbacksOnly": True}, "callbacksWithoutDatabase": True}
         notes = self.server.install("notes", CLUSTER | options)
 

@@ -74,7 +74,9 @@ class Chart(unittest.TestCase):
         shutil.copy(CHART / "Chart.yaml", chart)
         options |= {"prometheusRule": {}, "dashboards": {}}
         for values in ({}, CLUSTER, CLUSTER | {"maintenance": True}, options):
-            self.assertEqual(render(values), render(values, chart))
+            # The only default that has changed.
+            released = render(values | {"callbacksWithoutDatabase": True}, chart)
+            self.assertEqual(render(values), released)
 
     def test_ingress_can_publish_only_the_callbacks(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com", "callbacksOnly": True}
@@ -87,7 +89,7 @@ class Chart(unittest.TestCase):
 
     def test_pods_start_by_readyz_and_stay_by_callbackz(self) -> None:
         def paths(values: Object) -> list[str]:
-            (container,) = pod_of(values | {"callbacksWithoutDatabase": True})["containers"]
+            (container,) = pod_of(values)["containers"]
             kinds = ("startup", "readiness", "liveness")
             return [container[f"{kind}Probe"]["httpGet"]["path"] for kind in kinds]
 
@@ -95,6 +97,9 @@ class Chart(unittest.TestCase):
             values = CLUSTER | {"image": {"tag": tag}}
             self.assertEqual(paths(values), ["/readyz", "/callbackz", "/livez"])
         self.assertEqual(paths({}), ["/livez"] * 3)
+        without: list[Object] = [{"callbacksWithoutDatabase": False}, {"image": {"tag": "0.4.0"}}]
+        for values in without:
+            self.assertEqual(paths(CLUSTER | values), ["/livez", "/readyz", "/livez"])
 
     def test_values_replace_single_fields_of_probes(self) -> None:
         check = {"exec": {"command": ["zajil", "ready"]}}
@@ -163,7 +168,6 @@ class Chart(unittest.TestCase):
             "contactPoints": {"database": {"contactPoints": ["db"]}},
             "needs ingress.host": {"ingress": {"enabled": True}},
             "topologyKey": {"topologySpreadConstraints": [{"maxSkew": 1}]},
-            "needs Zajil 0.5": ALL_OPTIONS | {"image": {"tag": "0.4.0"}},
             "sets operations.listen": {"settings": {"operations": {"listen": "0.0.0.0:8080"}}},
             "sets operations.token": {"settings": {"operations": {"token": "hush"}}},
             "proxy is secret": {"settings": {"cloud": {"proxy": "http://me:hush@proxy:80"}}},

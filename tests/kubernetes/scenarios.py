@@ -131,7 +131,6 @@ class Scenarios(unittest.TestCase):
         return {
             "replicas": 3,
             "database": {"contactPoints": [database]},
-            "callbacksWithoutDatabase": True,
             "settings": settings,
         }
 

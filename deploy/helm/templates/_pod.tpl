@@ -80,10 +80,7 @@ spec:
 {{- if not .Values.database.contactPoints }}
   {{- /* No other node could take the STOPs and pauses that one with a full disk still stores. */}}
   {{- $readyPath = "/livez" }}
-{{- else if .Values.callbacksWithoutDatabase }}
-  {{- if regexMatch `^v?0\.[1-4]\b` (.Values.image.tag | default "") }}
-    {{- fail (printf "callbacksWithoutDatabase needs Zajil 0.5 or later, but image.tag is %s" .Values.image.tag) }}
-  {{- end }}
+{{- else if and .Values.callbacksWithoutDatabase (not (regexMatch `^v?0\.[1-4]\b` (.Values.image.tag | default ""))) }}
   {{- /* A pod is not ready before its startup probe has passed, so a rollout waits for /readyz. */}}
   {{- $startPath = "/readyz" }}
   {{- $readyPath = "/callbackz" }}

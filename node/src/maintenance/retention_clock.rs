@@ -1,13 +1,15 @@
 //! The time for retention: the wall clock, unless it has jumped lately.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use zajil_actors::runtime::shard_router::ownership_store::CLOCK;
 use zajil_model::clock_watch::{ClockJump, ClockRecord, ClockWatch};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_node_host::data_dir;
+use zajil_storage::RowStore;
 
 use crate::config::Config;
 
@@ -19,6 +21,16 @@ const FILE: &str = "clock.json";
 /// Returns the record of the last run. An unreadable record counts as none, which pauses retention.
 pub(crate) fn last_record(config: &Config) -> Option<ClockRecord> {
     serde_json::from_slice(&std::fs::read(config.data_dir.join(FILE)).ok()?).ok()
+}
+
+/// Gives a new data folder the record that a node of the cluster has shared last. Otherwise, nodes
+/// that often get new folders would never get past the pause.
+pub(crate) async fn inherit_record(config: &Config, store: &dyn RowStore) {
+    match CLOCK.row((), ()).get(store).await {
+        Ok(Some(record)) => write(&config.data_dir.join(FILE), record),
+        Ok(None) => {}
+        Err(error) => tracing::warn!(%error, "cannot read the clock of the cluster"),
+    }
 }
 
 #[derive(Debug)]
@@ -66,6 +78,14 @@ impl RetentionClock {
         is_steady.then(|| watch.record().seen)
     }
 
+    /// Stores the record for [`inherit_record`].
+    pub(super) async fn share(&self, store: &dyn RowStore) {
+        let record = self.observe().record();
+        if let Err(error) = CLOCK.row((), ()).set(store, &record).await {
+            tracing::debug!(%error, "cannot store the clock of the cluster yet");
+        }
+    }
+
     /// Reads the clock, and warns if it has jumped.
     pub(super) fn observe(&self) -> ClockWatch {
         let (watch, stored) = &mut *self.state.lock();
@@ -78,14 +98,18 @@ impl RetentionClock {
                 && record.seen.since(stored.seen) < STORE_INTERVAL
         });
         if !is_current {
-            let text = serde_json::to_string(&record).expect("it has only numbers");
-            // With an outdated record, the next start pauses retention once too often at worst.
-            if let Err(error) = data_dir::write_private(&self.file, &text) {
-                tracing::warn!(%error, "cannot write clock.json in the data folder");
-            }
+            write(&self.file, record);
             *stored = Some(record);
         }
         *watch
+    }
+}
+
+fn write(file: &Path, record: ClockRecord) {
+    let text = serde_json::to_string(&record).expect("it has only numbers");
+    // With an outdated record, the next start pauses retention once too often at worst.
+    if let Err(error) = data_dir::write_private(file, &text) {
+        tracing::warn!(%error, "cannot write clock.json in the data folder");
     }
 }
 
@@ -106,6 +130,7 @@ fn show(time: Timestamp) -> String {
 #[cfg(test)]
 mod tests {
     use zajil_model::time::Mono;
+    use zajil_storage_engines::MemoryStore;
 
     use super::*;
 
@@ -125,6 +150,25 @@ mod tests {
         fn mono(&self) -> Mono {
             Mono::from_nanos(0) + DAY * self.0.lock().0
         }
+    }
+
+    #[tokio::test]
+    async fn new_folders_continue_the_clock_of_their_cluster() {
+        let (store, days) = (MemoryStore::new(), Arc::new(Days::default()));
+        let clock: Arc<dyn Clock> = days.clone();
+
+        let mut deletes = Vec::new();
+        for day in [0, 1, 2, 3, 4, 400] {
+            *days.0.lock() = (day, 0);
+            let folder = tempfile::tempdir().unwrap();
+            let config = Config::in_folder(folder.path());
+            inherit_record(&config, &store).await;
+            let node = RetentionClock::start(&config, &clock);
+            node.share(&store).await;
+            deletes.push(node.steady_now().is_some());
+        }
+
+        assert_eq!(deletes, [false, false, false, true, true, false]);
     }
 
     #[test]

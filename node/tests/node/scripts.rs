@@ -179,12 +179,16 @@ fn health_check_waits_for_the_node() {
     let node = Running::start(folder.path());
     let waited = waiting.wait_with_output().unwrap();
     let ready = run(folder.path(), &["ready", "--json"]);
+    let hearing = run(folder.path(), &["ready", "--callbacks"]);
     node.stop();
     let stopped = run(folder.path(), &["ready"]);
+    let deaf = run(folder.path(), &["ready", "--callbacks"]);
 
     assert_eq!(early.status.code(), Some(1), "{early:?}");
     assert_eq!(waited.stdout, b"ready\n", "{waited:?}");
     assert_eq!(json(&ready.stdout)["ready"], true, "{ready:?}");
+    assert_eq!(hearing.stdout, b"ready\n", "{hearing:?}");
+    assert_eq!(deaf.status.code(), Some(1), "{deaf:?}");
     assert_eq!(stopped.status.code(), Some(1), "{stopped:?}");
 }
 

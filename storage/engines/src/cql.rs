@@ -17,6 +17,7 @@ use zajil_tasks::SpawnBoxed as _;
 
 mod config;
 mod context;
+mod datacenter;
 mod dated;
 mod db;
 mod either_values;

@@ -77,7 +77,7 @@ async fn finish_batches(cql: &Cql, keyspace: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long form: it starts its own database server"]
-async fn node_starts_although_many_rows_were_deleted() -> Result<()> {
+async fn node_starts_and_exports_although_many_rows_were_deleted() -> Result<()> {
     let servers = Servers::one_node().strict().tombstones(LIMIT);
     let server = CqlServer::start("cluster aged", servers).await;
     let mut cluster = ClusterBuilder::new()
@@ -101,6 +101,13 @@ async fn node_starts_although_many_rows_were_deleted() -> Result<()> {
     assert_eq!(sent.status, 201);
     let readiness = cluster.node(1).get("/readyz").await;
     assert_eq!(readiness.data()["checks"]["stalled"]["ok"], true);
+    cluster.stop(1).await?;
+    let (options, export) = (
+        cluster.config().node_options(1),
+        ["export", "--out", "export"],
+    );
+    let exported = options.run(&export, cluster.folder.path()).await?;
+    assert!(exported.contains("1 message"), "{exported}");
     Ok(())
 }
 

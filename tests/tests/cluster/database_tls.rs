@@ -132,6 +132,13 @@ async fn only_the_right_certificates_open_the_database() -> Result<()> {
         assert_refused(options, home, remedy).await;
     }
 
+    let node = Node::start(&home.join("node-1"), right).await?;
+    let metrics = node.get("/metrics").await;
+    let end = CertificateParams::default().not_after.unix_timestamp();
+    for label in ["client", "127.0.0.1"] {
+        let line = format!("cql_certificate_end_time_seconds{{certificate=\"{label}\"}} {end}");
+        assert!(metrics.text().contains(&line), "{line}");
+    }
     Ok(())
 }
 

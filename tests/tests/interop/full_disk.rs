@@ -13,6 +13,7 @@ use serde_json::json;
 use zajil_tests::customer::Customer;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::{Load, phone_number};
+use zajil_tests::node::NodeOptions;
 use zajil_tests::operator::Pace;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
 use zajil_tests::test_run::seeded_rng;
@@ -123,6 +124,22 @@ async fn assert_only_new_work_is_refused(scenario: &Scenario) -> Result<()> {
     Ok(())
 }
 
+async fn check_health_like_the_image(scenario: &Scenario) -> Result<String> {
+    let mut lines = include_str!("../../../deploy/Dockerfile").lines();
+    let check = lines.find_map(|line| line.strip_prefix("HEALTHCHECK")?.split_once("CMD"));
+    let mut words: Vec<&str> = serde_json::from_str(check.expect("a health check").1)?;
+    let address = scenario
+        .node
+        .addresses()
+        .operations()
+        .expect("the node runs");
+    let url = format!("http://{address}");
+    words.extend(["--operations-url", &url]);
+    NodeOptions::new()
+        .run(&words[1..], scenario.folder.path())
+        .await
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn full_disk_is_reported_and_needs_no_restart() -> Result<()> {
     let mut rng = seeded_rng("full_disk");
@@ -156,6 +173,7 @@ async fn full_disk_is_reported_and_needs_no_restart() -> Result<()> {
     // Accepted messages are still sent, because space is reserved for their outcomes.
     scenario.customer.await_settled(seconds(60)).await;
     assert_eq!(scenario.node.get("/readyz").await.status, 503);
+    check_health_like_the_image(&scenario).await?;
 
     disk.free_space()?;
     let ready = async || scenario.node.get("/readyz").await.status;

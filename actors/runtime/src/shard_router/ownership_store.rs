@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
+use zajil_model::clock_watch::ClockRecord;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTERVAL};
@@ -34,6 +35,13 @@ pub const AUTHORITY: TypedTable<(), (), String> = TypedTable::new(
     Personal::No,
 )
 .prefixed("authority");
+pub const CLOCK: TypedTable<(), (), ClockRecord> = TypedTable::new(
+    Table::Members,
+    "clock of the cluster",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+)
+.prefixed("clock");
 pub const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
     Table::Leases,
     "lease",
@@ -388,6 +396,7 @@ mod tests {
     #[test]
     fn stored_keys_stay_the_same() {
         assert_key(&MEMBERS.row((), NodeId(1)).key, Table::Members, &[], &[ONE]);
+        assert_key(&CLOCK.row((), ()).key, Table::Members, &[b"clock"], &[]);
         assert_key(&CLUSTER.row((), ()).key, Table::Members, &[b"cluster"], &[]);
         let authority = AUTHORITY.row((), ()).key;
         assert_key(&authority, Table::Members, &[b"authority"], &[]);

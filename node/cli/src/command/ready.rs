@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
-use zajil_client::Reply;
-use zajil_contract::operations::Readiness;
+use zajil_contract::operations::{Callbackz, Readiness};
 use zajil_tasks::boxed;
 
 use super::duration;
-use crate::client::{ClientConfig, NodeClient, NodeOptions};
+use crate::client::{Client, ClientConfig, NodeClient, NodeOptions};
 use crate::output::{self, shown};
 use crate::settings::Settings;
 
@@ -25,22 +25,26 @@ pub struct ReadyArgs {
     /// How long to wait for the node to become ready [default: 0s].
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub wait: Option<Duration>,
+    /// Check only that the node can receive Meta's callbacks. It can do so even while the database
+    /// is down or the disk is full, so use this for the health check of a container.
+    #[arg(long)]
+    pub callbacks: bool,
 }
 
 #[boxed(?Send)]
 pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
     let config = settings.read_for_client()?;
-    let mut checked = check(&config, &args.target).await;
+    let mut checked = check(&config, &args).await;
     let retries = async {
         while checked.is_err() {
             sleep(POLL_INTERVAL).await;
-            checked = check(&config, &args.target).await;
+            checked = check(&config, &args).await;
         }
     };
     // If the time passes before the node is ready, `checked` contains the last error.
     timeout(args.wait.unwrap_or_default(), retries).await.ok();
     match checked {
-        Ok(readiness) if args.target.json => output::print_json(&readiness.json())?,
+        Ok(readiness) if args.target.json => output::print_json(&readiness)?,
         Ok(_) => output::print("ready\n")?,
         // Convert the error to text. Its type would select another exit code, but health checks
         // need 1.
@@ -50,12 +54,17 @@ pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
 }
 
 /// Returns the checks of a node that is ready.
-async fn check(config: &ClientConfig, target: &NodeOptions) -> Result<Reply<Readiness>> {
-    let readiness = NodeClient::open_public(config, target)?.readiness().await?;
+async fn check(config: &ClientConfig, args: &ReadyArgs) -> Result<Value> {
+    let client = NodeClient::open_public(config, &args.target)?;
+    if args.callbacks {
+        client.call(Callbackz::call()).await?;
+        return Ok(json!({ "ready": true }));
+    }
+    let readiness = client.readiness().await?;
     if !readiness.data.ready {
         bail!(failures(&readiness.data).join("; "));
     }
-    Ok(readiness)
+    Ok(readiness.json())
 }
 
 /// Describes the checks that failed.
@@ -68,8 +77,6 @@ pub(super) fn failures(readiness: &Readiness) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::command::sample;
 

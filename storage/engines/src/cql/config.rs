@@ -129,13 +129,29 @@ pub enum CqlOpenError {
     },
     #[error(
         "keyspace {keyspace} keeps {actual} copies in datacenter {datacenter}, {required} are \
-         asked for: alter the keyspace and repair it, or ask for fewer"
+         asked for: alter the keyspace and repair it, or lower storage.replication"
     )]
     Replication {
         keyspace: String,
         datacenter: String,
         actual: u8,
         required: u8,
+    },
+    #[error(
+        "the datacenter has too few database servers ({servers}) for {copies} copies of the data: \
+         add servers, or set storage.replication = {servers} and use a keyspace that does not exist \
+         yet"
+    )]
+    TooFewServers { servers: usize, copies: u8 },
+    #[error(
+        "the cluster uses datacenter {used}, but this node uses {own}: set storage.datacenter to \
+         {used}. To move the whole cluster instead, stop all its nodes, and run this statement in \
+         the database: {statement}"
+    )]
+    OtherDatacenter {
+        used: String,
+        own: String,
+        statement: String,
     },
     #[error("the schema has version {actual}, but this build supports {max}: use a newer build")]
     NewerSchema { actual: u32, max: u32 },

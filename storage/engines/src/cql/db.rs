@@ -85,7 +85,7 @@ impl CqlDatabase {
             operation: "prepare the statements".to_owned(),
             reason: error.to_string(),
         })?;
-        Ok(Self {
+        let db = Self {
             session,
             statements,
             clock: Arc::clone(&config.clock),
@@ -94,7 +94,9 @@ impl CqlDatabase {
             sent: Default::default(),
             intents_fail: AtomicBool::new(false),
             failing: AtomicU64::new(0),
-        })
+        };
+        super::datacenter::claim(&db, &config.keyspace, &datacenter).await?;
+        Ok(db)
     }
 
     pub(super) fn requests(&self) -> Vec<(&'static str, u64)> {

@@ -160,10 +160,10 @@ async fn execute(
         match row_table::write(db, &part.iter().map(RowIntent::forward).collect::<Vec<_>>()).await?
         {
             WriteResult::Applied => {}
-            WriteResult::Conflict { .. } => {
+            WriteResult::Conflict { key, current } => {
                 restore_rows(db, &parts[..index]).await?;
                 drop_intent(db, id).await;
-                return conflict(db, rows).await;
+                return conflict(db, rows, key, current).await;
             }
         }
     }
@@ -249,7 +249,13 @@ async fn restore_rows(db: &CqlDatabase, parts: &[Vec<RowIntent>]) -> Result<(), 
 }
 
 /// After a write with a failed condition, returns the first row whose condition does not hold.
-async fn conflict(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteResult, StoreError> {
+/// If all hold again because the other write was reverted, returns `key` with the value `seen`.
+async fn conflict(
+    db: &CqlDatabase,
+    rows: &[RowWrite],
+    key: RowKey,
+    seen: Option<Vec<u8>>,
+) -> Result<WriteResult, StoreError> {
     for row in rows {
         if row.condition == Condition::None {
             continue;
@@ -259,6 +265,11 @@ async fn conflict(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteResult, St
             let key = row.key.clone();
             return Ok(WriteResult::Conflict { key, current });
         }
+    }
+    let has_failed =
+        |row: &RowWrite| row.key == key && is_violated(&row.condition, seen.as_deref());
+    if rows.iter().any(has_failed) {
+        return Ok(WriteResult::Conflict { key, current: seen });
     }
     Err(StoreError::io(
         "write rows",

@@ -10,10 +10,12 @@ use super::request_error::RequestError;
 use super::shared_requests::{self, PlainRequest};
 use super::statements::{Prepared, RequestKind};
 
+mod full_scan;
 mod listing;
 mod packing;
 mod prefixes;
 
+pub(super) use full_scan::each_row;
 pub(super) use listing::{rows, rows_at};
 pub(super) use packing::{MAX_PARTITIONS, MAX_SHARED_BYTES, PlainWrite, ROW_OVERHEAD, pack};
 pub(super) use prefixes::{Wanted, rows_of_many};

@@ -51,7 +51,7 @@ pub(super) fn check_name(name: &str) -> Result<(), CqlOpenError> {
 /// Copies of the data in the local datacenter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Copies {
-    count: u8,
+    pub(super) count: u8,
     /// Whether the keyspace has a number of copies for each datacenter. `SimpleStrategy` has a
     /// single number, and chooses servers without regard to their datacenters.
     pub(super) are_by_datacenter: bool,
@@ -83,6 +83,7 @@ pub(super) async fn prepare(
         if config.missing == IfMissing::Fail {
             return Err(CqlOpenError::NoKeyspace(keyspace.clone()));
         }
+        check_servers(session, datacenter, copies)?;
         run(
             session,
             &format!(
@@ -102,7 +103,9 @@ pub(super) async fn prepare(
             required: copies,
         });
     }
-    if !stored.are_by_datacenter {
+    if stored.are_by_datacenter {
+        check_servers(session, datacenter, stored.count)?;
+    } else {
         tracing::warn!(
             keyspace,
             "the keyspace uses SimpleStrategy: alter it to NetworkTopologyStrategy before the database gets \
@@ -124,6 +127,19 @@ pub(super) async fn prepare(
     Ok(stored)
 }
 
+/// Fails if the datacenter cannot reach a quorum of the copies even when all its servers are up.
+fn check_servers(session: &Session, datacenter: &str, copies: u8) -> Result<(), CqlOpenError> {
+    let state = session.get_cluster_state();
+    let all = state.get_nodes_info().iter();
+    let servers = all
+        .filter(|server| server.datacenter.as_deref() == Some(datacenter))
+        .count();
+    if servers <= usize::from(copies / 2) {
+        return Err(CqlOpenError::TooFewServers { servers, copies });
+    }
+    Ok(())
+}
+
 /// Stores [`GROUPS_VERSION`].
 pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<(), StoreError> {
     let (sum, now) = (checksum(""), db.clock.now().as_micros());
@@ -137,31 +153,31 @@ pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<(), StoreError> {
 
 /// Waits for a keyspace or table that another node is creating. The database lists it in its
 /// catalogue before it can be used.
-struct SchemaWait {
+pub(super) struct SchemaWait {
     checks_left: u32,
 }
 
 impl SchemaWait {
-    const fn begun() -> Self {
+    pub(super) const fn begun() -> Self {
         Self {
             checks_left: MAX_CHECKS,
         }
     }
 
     /// Waits until the next check. Returns `error` if there were too many checks.
-    async fn wait(&mut self, error: CqlOpenError) -> Result<(), CqlOpenError> {
+    pub(super) async fn wait(&mut self, error: CqlOpenError) -> Result<(), CqlOpenError> {
         let Some(left) = self.checks_left.checked_sub(1) else {
             return Err(error);
         };
         self.checks_left = left;
-        tracing::debug!(%error, "the tables do not exist yet");
+        tracing::debug!(%error, "the keyspace is not ready yet");
         tokio::time::sleep(POLL_INTERVAL).await;
         Ok(())
     }
 }
 
 /// Returns the copies that a keyspace keeps, or `None` if the keyspace does not exist.
-async fn stored_copies(
+pub(super) async fn stored_copies(
     session: &Session,
     keyspace: &str,
     datacenter: &str,

@@ -10,17 +10,14 @@ use tokio::task::JoinSet;
 use zajil_model::id::Shard;
 use zajil_model::shard_group::GROUP_SHARDS;
 use zajil_storage::transfer::unfinished_row_key;
-use zajil_storage::{Row, RowKey, RowStore as _, StoreError, Table, idempotency};
+use zajil_storage::{Row, RowStore as _, StoreError, idempotency};
 
 use super::db::CqlDatabase;
-use super::{CqlInner, CqlStore, dated, intents, read_view};
+use super::{CqlInner, CqlStore, datacenter, dated, intents, read_view, row_table};
 use crate::transfer::{ExportPart, ExportSource, RowSource};
 
 /// Maximum number of shards that are read at the same time.
 const MAX_CONCURRENT_READS: usize = 32;
-
-/// Initial page size of a full scan.
-const INITIAL_PAGE_SIZE: usize = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyspaceContents {
@@ -52,12 +49,14 @@ impl CqlStore {
         let db = Arc::clone(&self.shared.db);
         self.run(async move {
             let mut contents = KeyspaceContents::Empty;
-            let visit = |_: Columns| {
+            let visit = |row: Row| {
+                if row.key == datacenter::row_key() {
+                    return ControlFlow::Continue(());
+                }
                 contents = KeyspaceContents::Data;
-                ControlFlow::Break(())
+                ControlFlow::Break(Ok(()))
             };
-            let read = db.scan(&db.statements.row_reads.all, 1, (), visit).await;
-            read.map_err(|failed| failed.of("read rows"))?;
+            row_table::each_row(&db, visit).await?;
             Ok(contents)
         })
         .await
@@ -102,9 +101,6 @@ async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource, StoreError> {
     })
 }
 
-/// Table, partition, sort key and value of a row.
-type Columns = (i8, Vec<u8>, Vec<u8>, Option<Vec<u8>>);
-
 #[derive(Debug)]
 struct CqlRows {
     db: Arc<CqlDatabase>,
@@ -114,13 +110,7 @@ struct CqlRows {
 impl RowSource for CqlRows {
     fn each(&self, visit: &mut dyn FnMut(Row) -> Result<(), StoreError>) -> Result<(), StoreError> {
         let today = self.db.clock.now().day();
-        let mut result = Ok(());
-        let mut take = |(table, partition, sort, value): Columns| {
-            // Deleted rows may still exist, without a value.
-            let Some(value) = value else { return Ok(()) };
-            let unknown = || StoreError::corrupt("row", format!("table {table}"));
-            let table = u8::try_from(table).ok().and_then(Table::from_number);
-            let key = RowKey::new(table.ok_or_else(unknown)?, partition, sort);
+        let mut take = |Row { key, value }: Row| {
             if dated::is_of_list(&key) {
                 return Ok(());
             }
@@ -133,18 +123,10 @@ impl RowSource for CqlRows {
             }
             visit(Row { key, value })
         };
-        let each = |columns: Columns| {
-            result = take(columns);
-            match result {
-                Ok(()) => ControlFlow::Continue(()),
-                Err(_) => ControlFlow::Break(()),
-            }
+        let each = |row| match take(row) {
+            Ok(()) => ControlFlow::Continue(()),
+            failed => ControlFlow::Break(failed),
         };
-        let all = &self.db.statements.row_reads.all;
-        let read = self
-            .handle
-            .block_on(self.db.scan(all, INITIAL_PAGE_SIZE, (), each));
-        read.map_err(|failed| failed.of("read rows"))?;
-        result
+        self.handle.block_on(row_table::each_row(&self.db, each))
     }
 }

@@ -264,7 +264,13 @@ statements! {
 
     RowReads {
         partitions: Scan = "SELECT DISTINCT tab, part FROM KEYSPACE.rows",
-        all: Scan = "SELECT tab, part, sort, value FROM KEYSPACE.rows",
+        all: Scan =
+            "SELECT token(tab, part), tab, part, sort, value FROM KEYSPACE.rows \
+             WHERE token(tab, part) >= ? AND token(tab, part) <= ?",
+        range_of_all: Scan =
+            "SELECT token(tab, part), tab, part, sort, value FROM KEYSPACE.rows \
+             WHERE token(tab, part) >= ? AND token(tab, part) <= ? AND sort >= ? AND sort < ? \
+             ALLOW FILTERING",
         get: Read = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
         get_many: Read =
             "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?",

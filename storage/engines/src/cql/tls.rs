@@ -7,15 +7,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio_rustls::rustls::client::WebPkiServerVerifier;
-use tokio_rustls::rustls::client::danger::{
-    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
-};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use tokio_rustls::rustls::{
-    self, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
-};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
+
+mod verifier;
+
+use verifier::Verifier;
 
 /// TLS settings of the connections to the database. All files are PEM.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,24 +58,21 @@ impl TlsConfig {
         let roots = Arc::new(self.roots()?);
         let standard = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
         let standard = standard.build().expect("there is an authority");
+        let name = self.server_name.as_ref().map(|text| {
+            ServerName::try_from(text.clone()).map_err(|_| TlsError::ServerName(text.clone()))
+        });
+        let name = name.transpose()?;
+        let verifier = Arc::new(Verifier { name, standard });
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .expect("ring supports them");
-        let builder = match &self.server_name {
-            None => builder.with_webpki_verifier(standard),
-            Some(text) => {
-                let name = ServerName::try_from(text.clone());
-                let name = name.map_err(|_| TlsError::ServerName(text.clone()))?;
-                let verifier = Arc::new(NameVerifier { name, standard });
-                builder
-                    .dangerous()
-                    .with_custom_certificate_verifier(verifier)
-            }
-        };
+            .expect("ring supports them")
+            .dangerous()
+            .with_custom_certificate_verifier(verifier.clone());
         let Some(ClientCertificate { certificate, key }) = &self.client else {
             return Ok(Arc::new(builder.with_no_client_auth()));
         };
         let chain = certificates(CERTIFICATE, certificate)?;
+        verifier.report_end("client", &chain[0]);
         let secret = PrivateKeyDer::from_pem_file(key);
         let secret =
             secret.map_err(|error| unreadable(KEY, key, "unencrypted private key", error))?;
@@ -132,51 +128,6 @@ pub(super) fn remedy(tls: Option<&TlsConfig>, reason: &str) -> Option<&'static s
         Some("check that the server trusts storage.tls_certificate, and that it has not expired")
     } else {
         Some("if the server requires a client certificate, set storage.tls_certificate")
-    }
-}
-
-/// Verifies certificates as usual, but for one name, whichever server presents them.
-#[derive(Debug)]
-struct NameVerifier {
-    name: ServerName<'static>,
-    standard: Arc<WebPkiServerVerifier>,
-}
-
-impl ServerCertVerifier for NameVerifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        _address: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        self.standard
-            .verify_server_cert(certificate, intermediates, &self.name, ocsp, now)
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.standard
-            .verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.standard
-            .verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.standard.supported_verify_schemes()
     }
 }
 

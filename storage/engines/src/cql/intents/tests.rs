@@ -99,3 +99,16 @@ fn second_node_does_not_commit_a_write_that_was_rolled_back() {
         }
     });
 }
+
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn conflict_with_a_reverted_write_is_no_failure() {
+    TestKeyspace::with(async |keyspace| {
+        let rows = [change("count", None, Some("1"), true).forward()];
+        let (key, current) = (rows[0].key.clone(), Some(b"reverted".to_vec()));
+
+        let found = conflict(&keyspace.db, &rows, key.clone(), current.clone()).await;
+
+        assert_eq!(found, Ok(WriteResult::Conflict { key, current }));
+    });
+}

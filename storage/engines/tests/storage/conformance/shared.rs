@@ -401,6 +401,16 @@ fn opening_reports_configuration_errors() {
         replication: 3,
         ..usual.clone()
     });
+    let unused = CqlConfig {
+        keyspace: "too_many_copies".to_owned(),
+        replication: 9,
+        ..usual.clone()
+    };
+    let servers = open(unused.clone()).to_string();
+    let left_behind = open(CqlConfig {
+        missing: zajil_storage_engines::cql::IfMissing::Fail,
+        ..unused
+    });
     let place = open(CqlConfig {
         datacenter: Some("elsewhere".to_owned()),
         ..usual.clone()
@@ -418,6 +428,8 @@ fn opening_reports_configuration_errors() {
         required: 3,
     };
     assert_eq!(copies.to_string(), few.to_string());
+    assert!(servers.contains("set storage.replication = "), "{servers}");
+    assert!(matches!(left_behind, CqlOpenError::NoKeyspace(_)));
     assert!(matches!(place, CqlOpenError::Datacenter { .. }));
     let error_text = silent.to_string();
     assert!(

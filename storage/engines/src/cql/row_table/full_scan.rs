@@ -1,0 +1,148 @@
+//! Reads the rows of all partitions, in the order of their tokens: the hashes of their keys.
+//!
+//! Cassandra refuses a read that passes too many deleted rows. The scan then continues in smaller
+//! sections, down to parts of a single partition.
+
+use std::ops::ControlFlow;
+
+use zajil_storage::{Row, RowKey, StoreError, Table};
+
+use super::listing::MAX_SORT_KEY;
+use crate::cql::db::CqlDatabase;
+use crate::cql::request_error::RequestError;
+use crate::cql::split_range;
+use crate::kv::{Direction, KeyRange};
+
+/// Token, table, partition, sort key and value of a row.
+type Columns = (i64, i8, Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+
+/// Visits each row once, until `visit` breaks with the result.
+pub(in crate::cql) async fn each_row(
+    db: &CqlDatabase,
+    mut visit: impl FnMut(Row) -> ControlFlow<Result<(), StoreError>>,
+) -> Result<(), StoreError> {
+    let reads = &db.statements.row_reads;
+    let mut sections = vec![Section::ALL];
+    while let Some(section) = sections.pop() {
+        let (mut last, mut result) = (None, None);
+        let each = |(token, table, partition, sort, value): Columns| {
+            last = Some((token, sort.clone()));
+            let flow = match (Table::from_number(table.cast_unsigned()), value) {
+                // Deleted rows may still exist, without a value.
+                (_, None) => ControlFlow::Continue(()),
+                (None, _) => {
+                    ControlFlow::Break(Err(StoreError::corrupt("row", format!("table {table}"))))
+                }
+                (Some(table), Some(value)) => {
+                    let key = RowKey::new(table, partition, sort);
+                    visit(Row { key, value })
+                }
+            };
+            flow.map_break(|ended| result = Some(ended))
+        };
+        let read = match &section {
+            Section::Tokens(from, to) => db.scan(&reads.all, 1, (*from, *to), each).await,
+            Section::Partition(token, sorts) => {
+                let values = (*token, *token, sorts.from.clone(), sorts.to.clone());
+                db.scan(&reads.range_of_all, 1, values, each).await
+            }
+        };
+        if let Some(result) = result {
+            return result;
+        }
+        if let Err(failed) = read {
+            let rest = section.rest(&failed, last);
+            if rest.is_empty() {
+                return Err(failed.of("read rows"));
+            }
+            sections.extend(rest);
+        }
+    }
+    Ok(())
+}
+
+enum Section {
+    /// Includes both ends.
+    Tokens(i64, i64),
+    /// A token has 64 bits, so it stands for one partition.
+    Partition(i64, KeyRange),
+}
+
+impl Section {
+    /// No partition has the lowest token. As an upper end, it would mean that there is no end.
+    const ALL: Self = Self::Tokens(i64::MIN + 1, i64::MAX);
+
+    /// Returns what remains after a read that failed behind the row `last`, in reverse order. The
+    /// list is empty if smaller reads would fail, too.
+    fn rest(self, failed: &RequestError, last: Option<(i64, Vec<u8>)>) -> Vec<Self> {
+        let partition = |token, from, to| Self::Partition(token, KeyRange { from, to });
+        let next = last.map(|(token, sort)| (token, [&sort[..], &[0]].concat()));
+        let end = vec![u8::MAX; MAX_SORT_KEY];
+        match (self, next) {
+            _ if !failed.is_read_failure => Vec::new(),
+            (Self::Tokens(_, to), Some((token, sort))) => {
+                let later = (token < to).then(|| Self::Tokens(token + 1, to));
+                later
+                    .into_iter()
+                    .chain([partition(token, sort, end)])
+                    .collect()
+            }
+            (Self::Tokens(from, to), None) if from < to => {
+                let middle = i64::midpoint(from, to - 1);
+                vec![Self::Tokens(middle + 1, to), Self::Tokens(from, middle)]
+            }
+            (Self::Tokens(token, _), None) => vec![partition(token, Vec::new(), end)],
+            (Self::Partition(_, sorts), Some((token, sort))) => {
+                vec![partition(token, sort, sorts.to)]
+            }
+            (Self::Partition(token, sorts), None) => {
+                let parts = split_range::parts_after(failed, &sorts, Direction::Up).into_iter();
+                parts.map(|sorts| Self::Partition(token, sorts)).collect()
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sections_return_each_row_once_despite_deleted_rows() {
+        let sizes = (-40..40).map(|token| (token, if token % 20 == 0 { 90_u8 } else { 1 }));
+        let rows: Vec<(i64, Vec<u8>)> = sizes
+            .chain([(i64::MAX, 90)])
+            .flat_map(|(token, size)| (0..size).map(move |sort| (token, vec![sort])))
+            .collect();
+        let is_live = |row: &(i64, Vec<u8>)| (row.0 % 31 + i64::from(row.1[0])) % 31 == 15;
+        let failed = RequestError {
+            is_read_failure: true,
+            ..RequestError::unreadable(&"too many deleted rows")
+        };
+
+        let (mut sections, mut found) = (vec![Section::ALL], Vec::new());
+        while let Some(section) = sections.pop() {
+            let (mut last, mut deleted) = (None, 0);
+            for row in rows.iter().filter(|(token, sort)| match &section {
+                Section::Tokens(from, to) => (from..=to).contains(&token),
+                Section::Partition(own, sorts) => {
+                    own == token && (&sorts.from..&sorts.to).contains(&sort)
+                }
+            }) {
+                deleted += u32::from(!is_live(row));
+                if is_live(row) && deleted <= 10 {
+                    last = Some(row.clone());
+                    found.push(row);
+                }
+            }
+            if deleted > 10 {
+                sections.extend(section.rest(&failed, last));
+            }
+        }
+
+        assert_eq!(
+            found,
+            Vec::from_iter(rows.iter().filter(|row| is_live(row)))
+        );
+    }
+}

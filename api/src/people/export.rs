@@ -172,7 +172,9 @@ impl Export {
             let export = Arc::clone(&self);
             async move {
                 let change = changes::find(export.api.rows(), key).await;
-                let exported = |change| shared_callbacks::exported(change, &export.addresses);
+                let exported = |change| {
+                    shared_callbacks::exported(change, &export.addresses, &export.instances)
+                };
                 Ok(change.map_err(stream_error)?.map(exported))
             }
         });

@@ -4,21 +4,30 @@
 //! several people. Zajil cannot tell whose texts it contains, so all of its content is withheld.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 use zajil_actors::inbound::changes::StoredChange;
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
+use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
 
 /// Fields that name the same person if one object has them.
 const SAME_PERSON: [&str; 3] = ["wa_id", "user_id", "parent_user_id"];
 
 /// Returns the JSON of a callback for the export of the person with these addresses.
-pub(super) fn exported(change: StoredChange, person: &[Address]) -> Box<str> {
+pub(super) fn exported(
+    change: StoredChange,
+    person: &[Address],
+    instances: &[Arc<Instance>],
+) -> Box<str> {
     let post: Value = serde_json::from_str(&change.body).unwrap_or_default();
     let mut own = BTreeSet::from_iter(person.iter().map(Address::opt_out_key));
     add_own_addresses(&post, &mut own);
+    // An echo or a call also names the phone number of the business.
+    let business = instances.iter().filter_map(|instance| instance.phone);
+    own.extend(business.map(|phone| Address::Phone(phone).opt_out_key()));
     if change
         .people
         .iter()

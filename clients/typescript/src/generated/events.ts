@@ -44,7 +44,7 @@ export interface BatchEvent {
     /** Time of the event. */
     timestamp: string;
     /** Type of the event. */
-    type: "batch.started" | "batch.progress" | "batch.finished";
+    type: "batch.started" | "batch.progress" | "batch.finished" | "batch.not_started";
 }
 
 export interface EndpointDisabledEventData {
@@ -104,6 +104,8 @@ export interface EndpointTestEvent {
 export interface ChangedTemplate {
     /** Category after the change. */
     category: "marketing" | "utility" | "authentication";
+    /** Whether the template was deleted. Its `status` is then `disabled`. */
+    deleted?: boolean;
     /** Language of the template, such as `en_US`. */
     language: string;
     /** Name of the template. */
@@ -333,12 +335,32 @@ export interface ReceivedEvent {
     type: "message.received";
 }
 
+export interface OptOutLiftedEventData {
+    /** Value of `after` for `GET /messages/changes`, to read the later events. */
+    cursor?: string | null;
+    /** Phone number or user id. Empty if the person was erased since. */
+    recipient: string;
+    /** The scope of another opt-out of the recipient, which still applies. */
+    remaining_scope?: "all" | "marketing" | null;
+    /** The messages to which the opt-out applies. */
+    scope: "all" | "marketing";
+}
+
+export interface OptOutLiftedEvent {
+    /** An opt-out that has ended. */
+    data: OptOutLiftedEventData;
+    /** Time of the event. */
+    timestamp: string;
+    /** Type of the event. */
+    type: "recipient.opt_out_lifted";
+}
+
 export interface OptOutEventData {
     /** Value of `after` for `GET /messages/changes`, to read the later events. */
     cursor?: string | null;
     /** Phone number or user id. Empty if the person was erased since. */
     recipient: string;
-    /** The messages that the person no longer gets. */
+    /** The messages to which the opt-out applies. */
     scope: "all" | "marketing";
 }
 
@@ -369,4 +391,4 @@ export interface PossibleOptOutEvent {
     type: "recipient.possibly_opted_out";
 }
 
-export type Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent;
+export type Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | OptOutLiftedEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent;

@@ -238,6 +238,8 @@ export class SuppressionsResource extends api.SuppressionsApi {
 
     readonly createOptOut = this.createSuppression;
 
+    readonly exportOptOuts = this.exportSuppressions;
+
     readonly importOptOuts = this.importSuppressions;
 
     readonly deleteOptOut = this.deleteSuppression;

@@ -48,7 +48,7 @@ BatchEvent = TypedDict("BatchEvent", {
     # Time of the event.
     "timestamp": str,
     # Type of the event.
-    "type": Literal["batch.started", "batch.progress", "batch.finished"],
+    "type": Literal["batch.started", "batch.progress", "batch.finished", "batch.not_started"],
 })
 
 EndpointDisabledEventData = TypedDict("EndpointDisabledEventData", {
@@ -108,6 +108,8 @@ EndpointTestEvent = TypedDict("EndpointTestEvent", {
 ChangedTemplate = TypedDict("ChangedTemplate", {
     # Category after the change.
     "category": Literal["marketing", "utility", "authentication"],
+    # Whether the template was deleted. Its `status` is then `disabled`.
+    "deleted": NotRequired[bool],
     # Language of the template, such as `en_US`.
     "language": str,
     # Name of the template.
@@ -337,12 +339,32 @@ ReceivedEvent = TypedDict("ReceivedEvent", {
     "type": Literal["message.received"],
 })
 
+OptOutLiftedEventData = TypedDict("OptOutLiftedEventData", {
+    # Value of `after` for `GET /messages/changes`, to read the later events.
+    "cursor": NotRequired[str | None],
+    # Phone number or user id. Empty if the person was erased since.
+    "recipient": str,
+    # The scope of another opt-out of the recipient, which still applies.
+    "remaining_scope": NotRequired[Literal["all", "marketing"] | None],
+    # The messages to which the opt-out applies.
+    "scope": Literal["all", "marketing"],
+})
+
+OptOutLiftedEvent = TypedDict("OptOutLiftedEvent", {
+    # An opt-out that has ended.
+    "data": OptOutLiftedEventData,
+    # Time of the event.
+    "timestamp": str,
+    # Type of the event.
+    "type": Literal["recipient.opt_out_lifted"],
+})
+
 OptOutEventData = TypedDict("OptOutEventData", {
     # Value of `after` for `GET /messages/changes`, to read the later events.
     "cursor": NotRequired[str | None],
     # Phone number or user id. Empty if the person was erased since.
     "recipient": str,
-    # The messages that the person no longer gets.
+    # The messages to which the opt-out applies.
     "scope": Literal["all", "marketing"],
 })
 
@@ -373,4 +395,4 @@ PossibleOptOutEvent = TypedDict("PossibleOptOutEvent", {
     "type": Literal["recipient.possibly_opted_out"],
 })
 
-Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent
+Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | OptOutLiftedEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent

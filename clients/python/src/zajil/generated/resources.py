@@ -843,6 +843,7 @@ class AsyncBatchesResource:
         columns: Optional[str] = None,
         time_zone: Optional[str] = None,
         with_attempts: Optional[bool] = None,
+        left_out: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -850,7 +851,7 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, left_out=left_out, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     get_campaign_report = get_batch_report
 
@@ -1858,14 +1859,15 @@ class AsyncContactsResource:
     async def delete_contact_group(
         self,
         id: int,
+        clear: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.Done:
-        'Deletes the name of a group.'
-        return await self._threads.wrap(self._resource.delete_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        'Deletes a named group.'
+        return await self._threads.wrap(self._resource.delete_contact_group)(id=id, clear=clear, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def delete_matching_contacts(
@@ -5387,6 +5389,8 @@ class SuppressionsResource(SuppressionsApi):
         'Dismisses a possible opt-out.'
         return call_with_fields(super().dismiss_possible_opt_out, models.DismissedOptOut, args, renamed(kwargs, API_NAMES))
 
+    export_opt_outs = SuppressionsApi.export_suppressions
+
     import_opt_outs = SuppressionsApi.import_suppressions
 
     @overload
@@ -5588,6 +5592,19 @@ class AsyncSuppressionsResource:
     async def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> models.OptOutDecisionResponse:
         'Dismisses a possible opt-out.'
         return await self._threads.wrap(self._resource.dismiss_possible_opt_out)(*args, **kwargs)
+
+    async def export_suppressions(
+        self,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> str:
+        'Downloads all opt-outs as a CSV file.'
+        return await self._threads.wrap(self._resource.export_suppressions)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    export_opt_outs = export_suppressions
 
     async def import_suppressions(
         self,
@@ -6646,7 +6663,7 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
@@ -6671,7 +6688,7 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
@@ -6775,7 +6792,7 @@ class WebhooksResource(WebhooksApi):
         self,
         id: int,
         *,
-        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
+        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -6811,7 +6828,7 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
@@ -6835,7 +6852,7 @@ class WebhooksResource(WebhooksApi):
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         numbers: Optional[List[str]] = ...,
@@ -6881,7 +6898,7 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
@@ -6906,7 +6923,7 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         format: Optional[Union[models.WebhookFormat, Literal['zajil', 'meta']]] = ...,
         headers: Optional[Dict[str, str]] = ...,
@@ -7077,7 +7094,7 @@ class AsyncWebhooksResource:
         self,
         id: int,
         *,
-        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]] = ...,
+        event: Optional[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -7113,7 +7130,7 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
@@ -7137,7 +7154,7 @@ class AsyncWebhooksResource:
         accept_redirects: Optional[bool] = ...,
         all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
+        events: Optional[List[Union[models.EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed', 'recipient.opt_out_lifted', 'batch.not_started']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         numbers: Optional[List[str]] = ...,

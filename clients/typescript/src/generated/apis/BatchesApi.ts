@@ -94,7 +94,7 @@ export interface GetBatchRefusalsRequest {
      */
     id: number;
     /**
-     * `excel` for a file that spreadsheets show correctly
+     * `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
      */
     format?: string;
 }
@@ -105,7 +105,7 @@ export interface GetBatchReportRequest {
      */
     id: number;
     /**
-     * `excel` for a file that spreadsheets show correctly
+     * `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
      */
     format?: string;
     /**
@@ -128,6 +128,10 @@ export interface GetBatchReportRequest {
      * Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
      */
     with_attempts?: boolean;
+    /**
+     * Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+     */
+    left_out?: boolean;
 }
 
 export interface ListBatchMessagesRequest {
@@ -730,6 +734,10 @@ export class BatchesApi extends runtime.BaseAPI {
 
         if (requestParameters['with_attempts'] != null) {
             queryParameters['with_attempts'] = requestParameters['with_attempts'];
+        }
+
+        if (requestParameters['left_out'] != null) {
+            queryParameters['left_out'] = requestParameters['left_out'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

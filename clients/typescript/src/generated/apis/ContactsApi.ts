@@ -91,6 +91,10 @@ export interface DeleteContactGroupRequest {
      * The id of the group
      */
     id: number;
+    /**
+     * Whether its contacts leave it. By default, they keep its id
+     */
+    clear?: boolean;
 }
 
 export interface DeleteMatchingContactsRequest {
@@ -699,6 +703,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         const queryParameters: any = {};
 
+        if (requestParameters['clear'] != null) {
+            queryParameters['clear'] = requestParameters['clear'];
+        }
+
         const headerParameters: runtime.HTTPHeaders = {};
 
         if (this.configuration && this.configuration.apiKey) {
@@ -718,8 +726,8 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Its contacts stay in it. To remove them, clear the group first.
-     * Deletes the name of a group.
+     * Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+     * Deletes a named group.
      */
     async deleteContactGroupRaw(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
         const requestOptions = await this.deleteContactGroupRequestOpts(requestParameters);
@@ -729,8 +737,8 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Its contacts stay in it. To remove them, clear the group first.
-     * Deletes the name of a group.
+     * Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+     * Deletes a named group.
      */
     async deleteContactGroup(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
         const response = await this.deleteContactGroupRaw(requestParameters, initOverrides);

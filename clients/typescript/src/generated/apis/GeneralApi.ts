@@ -115,7 +115,7 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * The figures are those of one instance, or of all.
+     * The figures are those of one instance, or of all. They include unsent messages, and count each message on the day of its creation. The console counts it on the day of its sending.
      * Counts messages by status, and sums up their cost.
      */
     async getStatsRaw(requestParameters: GetStatsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<StatsResponse>> {
@@ -126,7 +126,7 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * The figures are those of one instance, or of all.
+     * The figures are those of one instance, or of all. They include unsent messages, and count each message on the day of its creation. The console counts it on the day of its sending.
      * Counts messages by status, and sums up their cost.
      */
     async getStats(requestParameters: GetStatsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<StatsResponse> {

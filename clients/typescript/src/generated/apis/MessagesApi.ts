@@ -116,7 +116,7 @@ export interface ListChangesRequest {
      */
     limit?: number;
     /**
-     * Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
+     * Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted
      */
     types?: string;
 }
@@ -943,7 +943,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
+     * Unlike the console, this includes unsent messages, and dates each message by its creation. A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
      * Lists messages, newest first.
      */
     async listMessagesRaw(requestParameters: ListMessagesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<MessagePageResponse>> {
@@ -954,7 +954,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
+     * Unlike the console, this includes unsent messages, and dates each message by its creation. A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
      * Lists messages, newest first.
      */
     async listMessages(requestParameters: ListMessagesRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MessagePageResponse> {

@@ -388,6 +388,53 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for exportSuppressions without sending the request
+     */
+    async exportSuppressionsRequestOpts(): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/suppressions/export`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Spreadsheets show the file correctly, and an import reads it back.
+     * Downloads all opt-outs as a CSV file.
+     */
+    async exportSuppressionsRaw(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<string>> {
+        const requestOptions = await this.exportSuppressionsRequestOpts();
+        const response = await this.request(requestOptions, initOverrides);
+
+        if (this.isJsonMime(response.headers.get('content-type'))) {
+            return new runtime.JSONApiResponse<string>(response);
+        } else {
+            return new runtime.TextApiResponse(response) as any;
+        }
+    }
+
+    /**
+     * Spreadsheets show the file correctly, and an import reads it back.
+     * Downloads all opt-outs as a CSV file.
+     */
+    async exportSuppressions(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<string> {
+        const response = await this.exportSuppressionsRaw(initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for importSuppressions without sending the request
      */
     async importSuppressionsRequestOpts(requestParameters: ImportSuppressionsRequest): Promise<runtime.RequestOpts> {

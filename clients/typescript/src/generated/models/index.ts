@@ -256,8 +256,8 @@ export interface Batch {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `template_edited_since`, `template_variables_edited`, `batch_replaced` or
-     * `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`
+     * or `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -306,7 +306,7 @@ export interface BatchChange {
      */
     end_at?: string | null;
     /**
-     * A draft does not start if it would send to more people than this.
+     * As in `POST /batches`. It cannot change once the batch is both started and sealed.
      */
     max_people?: number | null;
     /**
@@ -454,8 +454,8 @@ export interface BatchDetail {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `template_edited_since`, `template_variables_edited`, `batch_replaced` or
-     * `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`
+     * or `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -1188,6 +1188,10 @@ export interface Change {
      */
     recipient?: string | null;
     /**
+     * The scope of another opt-out of the recipient, which still applies.
+     */
+    remaining_scope?: OptOutScope | null;
+    /**
      * What the recipient opted out of: `all` messages or `marketing` only. For a restricted
      * instance, the messages that it cannot send, as in `holds` of the instance.
      */
@@ -1199,7 +1203,8 @@ export interface Change {
     status?: ChangeStatus | null;
     /**
      * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
-     * `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.
+     * `recipient.opted_out`, `recipient.opt_out_lifted`, `recipient.possibly_opted_out` or
+     * `template.changed`.
      */
     type: ChangeType;
     /**
@@ -1218,6 +1223,7 @@ export const ChangeReason = {
     AlreadySent: 'already_sent',
     AttemptsExhausted: 'attempts_exhausted',
     Banned: 'banned',
+    BatchIncomplete: 'batch_incomplete',
     ClientOutdated: 'client_outdated',
     ContactDeleted: 'contact_deleted',
     Disconnected: 'disconnected',
@@ -1244,6 +1250,7 @@ export const ChangeReason = {
     Restricted: 'restricted',
     Session: 'session',
     TemplateEdited: 'template_edited',
+    TemplateEditedSince: 'template_edited_since',
     TemplateUnavailable: 'template_unavailable',
     TemporarilyBanned: 'temporarily_banned',
     Temporary: 'temporary',
@@ -1310,11 +1317,12 @@ export const ChangeType = {
     RecipientOptedOut: 'recipient.opted_out',
     RecipientPossiblyOptedOut: 'recipient.possibly_opted_out',
     TemplateChanged: 'template.changed',
+    RecipientOptOutLifted: 'recipient.opt_out_lifted',
 } as const;
 export type ChangeType = typeof ChangeType[keyof typeof ChangeType];
 
 /**
- * A new status or category of a template.
+ * A new status or category of a template, or its deletion.
  * @export
  * @interface ChangedTemplate
  */
@@ -1323,6 +1331,10 @@ export interface ChangedTemplate {
      * Category after the change.
      */
     category: TemplateCategory;
+    /**
+     * Whether the template was deleted. Its `status` is then `disabled`.
+     */
+    deleted?: boolean;
     /**
      * Language of the template, such as `en_US`.
      */
@@ -2638,7 +2650,9 @@ export interface EarlierRows {
      */
     outcome: RowOutcome;
     /**
-     * Whether each row has the best outcome among all attempts of the batch. Default: false.
+     * Whether each row has the best outcome among all attempts of the batch. Default: true,
+     * unless `again` is set, the batch is itself a later attempt, or the outcome is `all`,
+     * `cancelled`, `failed` or `expired`.
      */
     with_attempts?: boolean | null;
 }
@@ -2858,6 +2872,8 @@ export const EventType = {
     EndpointDisabled: 'endpoint.disabled',
     EndpointGap: 'endpoint.gap',
     TemplateChanged: 'template.changed',
+    RecipientOptOutLifted: 'recipient.opt_out_lifted',
+    BatchNotStarted: 'batch.not_started',
 } as const;
 export type EventType = typeof EventType[keyof typeof EventType];
 
@@ -5037,7 +5053,8 @@ export interface NewBatch {
      */
     list_language?: string | null;
     /**
-     * The batch does not start if it would send to more people than this.
+     * The batch does not start if it would send to more people than this. After the start, an
+     * upload that would exceed the limit gets 422.
      */
     max_people?: number | null;
     /**
@@ -5085,7 +5102,8 @@ export interface NewBatch {
      */
     skip_identical?: boolean | null;
     /**
-     * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.
+     * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead, and at
+     * most 15 minutes ago.
      */
     start_at?: string | null;
     /**
@@ -5319,7 +5337,7 @@ export interface NewWebhook {
     accept_redirects?: boolean | null;
     /**
      * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
-     * the statuses of templates, and those of messages that Zajil did not send.
+     * `played`, the statuses of templates, and those of messages that Zajil did not send.
      */
     all_changes?: boolean | null;
     /**
@@ -5717,7 +5735,8 @@ export interface PersonExport {
      */
     addresses: Array<string>;
     /**
-     * What Meta posted about the person, as far as it is stored for webhooks in Meta's format.
+     * What Meta posted about the person, as far as it is stored for webhooks in Meta's format. If
+     * a callback also names other people, its `value` has only `withheld` and `received_at`.
      */
     callbacks?: Array<object>;
     /**
@@ -8804,7 +8823,7 @@ export interface WebhookChange {
     accept_redirects?: boolean | null;
     /**
      * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
-     * the statuses of templates, and those of messages that Zajil did not send.
+     * `played`, the statuses of templates, and those of messages that Zajil did not send.
      */
     all_changes?: boolean | null;
     /**
@@ -8875,6 +8894,11 @@ export interface WebhookDelivery {
      * Earliest time of the next attempt.
      */
     next_attempt_at?: string | null;
+    /**
+     * Whether this is a post that `all_changes` has added. Such a post has no type of its own, so
+     * its `event` is `message.received`.
+     */
+    other_change?: boolean;
     /**
      * Result of the last attempt: `delivered`, `failed` (there will be another one), `given_up` or
      * `gone` (the URL answered with status 410).

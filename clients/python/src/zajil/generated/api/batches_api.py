@@ -1635,7 +1635,7 @@ class BatchesApi:
     def get_batch_refusals(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1655,7 +1655,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1714,7 +1714,7 @@ class BatchesApi:
     def get_batch_refusals_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1734,7 +1734,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1793,7 +1793,7 @@ class BatchesApi:
     def get_batch_refusals_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1813,7 +1813,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1938,12 +1938,13 @@ class BatchesApi:
     def get_batch_report(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1963,7 +1964,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param status: Only messages with this status
         :type status: Status
@@ -1975,6 +1976,8 @@ class BatchesApi:
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2005,6 +2008,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2037,12 +2041,13 @@ class BatchesApi:
     def get_batch_report_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2062,7 +2067,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param status: Only messages with this status
         :type status: Status
@@ -2074,6 +2079,8 @@ class BatchesApi:
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2104,6 +2111,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2136,12 +2144,13 @@ class BatchesApi:
     def get_batch_report_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2161,7 +2170,7 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param format: `excel` for a file that spreadsheets show correctly
+        :param format: `excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`
         :type format: str
         :param status: Only messages with this status
         :type status: Status
@@ -2173,6 +2182,8 @@ class BatchesApi:
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2203,6 +2214,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2236,6 +2248,7 @@ class BatchesApi:
         columns,
         time_zone,
         with_attempts,
+        left_out,
         _request_auth,
         _content_type,
         _headers,
@@ -2283,6 +2296,10 @@ class BatchesApi:
         if with_attempts is not None:
             
             _query_params.append(('with_attempts', with_attempts))
+            
+        if left_out is not None:
+            
+            _query_params.append(('left_out', left_out))
             
         # process the header parameters
         # process the form parameters

@@ -1904,6 +1904,7 @@ class ContactsApi:
     def delete_contact_group(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1917,12 +1918,14 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> models.Done:
-        """Deletes the name of a group.
+        """Deletes a named group.
 
-        Its contacts stay in it. To remove them, clear the group first.
+        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int
+        :param clear: Whether its contacts leave it. By default, they keep its id
+        :type clear: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1947,6 +1950,7 @@ class ContactsApi:
 
         _param = self._delete_contact_group_serialize(
             id=id,
+            clear=clear,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1979,6 +1983,7 @@ class ContactsApi:
     def delete_contact_group_with_http_info(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1992,12 +1997,14 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[models.Done]:
-        """Deletes the name of a group.
+        """Deletes a named group.
 
-        Its contacts stay in it. To remove them, clear the group first.
+        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int
+        :param clear: Whether its contacts leave it. By default, they keep its id
+        :type clear: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2022,6 +2029,7 @@ class ContactsApi:
 
         _param = self._delete_contact_group_serialize(
             id=id,
+            clear=clear,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2054,6 +2062,7 @@ class ContactsApi:
     def delete_contact_group_without_preload_content(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2067,12 +2076,14 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Deletes the name of a group.
+        """Deletes a named group.
 
-        Its contacts stay in it. To remove them, clear the group first.
+        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int
+        :param clear: Whether its contacts leave it. By default, they keep its id
+        :type clear: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2097,6 +2108,7 @@ class ContactsApi:
 
         _param = self._delete_contact_group_serialize(
             id=id,
+            clear=clear,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2124,6 +2136,7 @@ class ContactsApi:
     def _delete_contact_group_serialize(
         self,
         id,
+        clear,
         _request_auth,
         _content_type,
         _headers,
@@ -2148,6 +2161,10 @@ class ContactsApi:
         if id is not None:
             _path_params['id'] = id
         # process the query parameters
+        if clear is not None:
+            
+            _query_params.append(('clear', clear))
+            
         # process the header parameters
         # process the form parameters
         # process the body parameter

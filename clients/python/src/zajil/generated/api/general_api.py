@@ -320,7 +320,7 @@ class GeneralApi:
     ) -> models.StatsResponse:
         """Counts messages by status, and sums up their cost.
 
-        The figures are those of one instance, or of all.
+        The figures are those of one instance, or of all. They include unsent messages, and count each message on the day of its creation. The console counts it on the day of its sending.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str
@@ -407,7 +407,7 @@ class GeneralApi:
     ) -> ApiResponse[models.StatsResponse]:
         """Counts messages by status, and sums up their cost.
 
-        The figures are those of one instance, or of all.
+        The figures are those of one instance, or of all. They include unsent messages, and count each message on the day of its creation. The console counts it on the day of its sending.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str
@@ -494,7 +494,7 @@ class GeneralApi:
     ) -> RESTResponseType:
         """Counts messages by status, and sums up their cost.
 
-        The figures are those of one instance, or of all.
+        The figures are those of one instance, or of all. They include unsent messages, and count each message on the day of its creation. The console counts it on the day of its sending.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str

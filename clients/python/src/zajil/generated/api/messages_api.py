@@ -2385,7 +2385,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2407,7 +2407,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2468,7 +2468,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2490,7 +2490,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2551,7 +2551,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2573,7 +2573,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed, recipient.opt_out_lifted
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -3117,7 +3117,7 @@ class MessagesApi:
     ) -> models.MessagePageResponse:
         """Lists messages, newest first.
 
-        A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
+        Unlike the console, this includes unsent messages, and dates each message by its creation. A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
 
         :param page: Page number, from 1
         :type page: int
@@ -3232,7 +3232,7 @@ class MessagesApi:
     ) -> ApiResponse[models.MessagePageResponse]:
         """Lists messages, newest first.
 
-        A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
+        Unlike the console, this includes unsent messages, and dates each message by its creation. A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
 
         :param page: Page number, from 1
         :type page: int
@@ -3347,7 +3347,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Lists messages, newest first.
 
-        A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
+        Unlike the console, this includes unsent messages, and dates each message by its creation. A search by `recipient` or `client_ref` covers 7 days by default, and 31 at most.
 
         :param page: Page number, from 1
         :type page: int

@@ -60,7 +60,7 @@ class Batch(BaseModel):
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
-    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_replaced` or `replacement_unfinished`.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")

@@ -28,7 +28,7 @@ class BatchChange(BaseModel):
     auto_pause: Optional[AutoPause] = Field(default=None, description="Replaces all your own rules for pausing the batch.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, even during a pause.")
-    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="A draft does not start if it would send to more people than this.")
+    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="As in `POST /batches`. It cannot change once the batch is both started and sealed.")
     name: Optional[StrictStr] = Field(default=None, description="Name for your reference.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent. Their zones cannot change once there are rows.")

@@ -18,6 +18,7 @@ from zajil.generated.models.change_status import ChangeStatus
 from zajil.generated.models.change_type import ChangeType
 from zajil.generated.models.changed_template import ChangedTemplate
 from zajil.generated.models.channel_warning import ChannelWarning
+from zajil.generated.models.opt_out_scope import OptOutScope
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -33,12 +34,13 @@ class Change(BaseModel):
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the message. `GET /messages/inbound/{id}` shows an inbound one.")
     reason: Optional[ChangeReason] = Field(default=None, description="Why the instance is disconnected or restricted, or why the start of the batch was refused.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id of the recipient who opted out, unless they were erased since.")
+    remaining_scope: Optional[OptOutScope] = Field(default=None, description="The scope of another opt-out of the recipient, which still applies.")
     scope: Optional[ChangeScope] = Field(default=None, description="What the recipient opted out of: `all` messages or `marketing` only. For a restricted instance, the messages that it cannot send, as in `holds` of the instance.")
     status: Optional[ChangeStatus] = Field(default=None, description="New status of the message or batch. An instance is `connected`, `disconnected` or `restricted`. A batch may appear again with the same status, when it has made progress.")
-    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`, `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.")
+    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`, `recipient.opted_out`, `recipient.opt_out_lifted`, `recipient.possibly_opted_out` or `template.changed`.")
     warning: Optional[ChannelWarning] = Field(default=None, description="The warning of the channel.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["at", "batch_id", "channel_template", "instance_id", "message_id", "reason", "recipient", "scope", "status", "type", "warning"]
+    __properties: ClassVar[List[str]] = ["at", "batch_id", "channel_template", "instance_id", "message_id", "reason", "recipient", "remaining_scope", "scope", "status", "type", "warning"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -123,6 +125,11 @@ class Change(BaseModel):
         if self.recipient is None and "recipient" in self.model_fields_set:
             _dict['recipient'] = None
 
+        # set to None if remaining_scope (nullable) is None
+        # and model_fields_set contains the field
+        if self.remaining_scope is None and "remaining_scope" in self.model_fields_set:
+            _dict['remaining_scope'] = None
+
         # set to None if scope (nullable) is None
         # and model_fields_set contains the field
         if self.scope is None and "scope" in self.model_fields_set:
@@ -157,6 +164,7 @@ class Change(BaseModel):
             "message_id": obj.get("message_id"),
             "reason": obj.get("reason"),
             "recipient": obj.get("recipient"),
+            "remaining_scope": obj.get("remaining_scope"),
             "scope": obj.get("scope"),
             "status": obj.get("status"),
             "type": obj.get("type"),

@@ -18,6 +18,7 @@ class ChangeType(str, Enum):
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
     RECIPIENT_DOT_POSSIBLY_OPTED_OUT = 'recipient.possibly_opted_out'
     TEMPLATE_DOT_CHANGED = 'template.changed'
+    RECIPIENT_DOT_OPT_OUT_LIFTED = 'recipient.opt_out_lifted'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

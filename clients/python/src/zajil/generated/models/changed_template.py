@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.template_category import TemplateCategory
 from zajil.generated.models.template_status import TemplateStatus
@@ -18,9 +18,10 @@ from pydantic_core import to_jsonable_python
 
 class ChangedTemplate(BaseModel):
     """
-    A new status or category of a template.
+    A new status or category of a template, or its deletion.
     """ # noqa: E501
     category: TemplateCategory = Field(description="Category after the change.")
+    deleted: Optional[StrictBool] = Field(default=None, description="Whether the template was deleted. Its `status` is then `disabled`.")
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
     name: StrictStr = Field(description="Name of the template.")
     next_category: Optional[TemplateCategory] = Field(default=None, description="The category to which the channel is going to move the template.")
@@ -30,7 +31,7 @@ class ChangedTemplate(BaseModel):
     rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `invalid_format`.")
     status: TemplateStatus = Field(description="Status after the change.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "language", "name", "next_category", "previous_category", "previous_status", "rejection_explanation", "rejection_reason", "status"]
+    __properties: ClassVar[List[str]] = ["category", "deleted", "language", "name", "next_category", "previous_category", "previous_status", "rejection_explanation", "rejection_reason", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -117,6 +118,7 @@ class ChangedTemplate(BaseModel):
 
         _obj = cls.model_validate({
             "category": obj.get("category"),
+            "deleted": obj.get("deleted"),
             "language": obj.get("language"),
             "name": obj.get("name"),
             "next_category": obj.get("next_category"),

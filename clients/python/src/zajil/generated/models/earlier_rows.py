@@ -23,7 +23,7 @@ class EarlierRows(BaseModel):
     batch_id: StrictInt = Field(description="Id of the batch.")
     button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the one that was tapped last. Default: any button.")
     outcome: RowOutcome = Field(description="`all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `cancelled`, `failed` or `expired`. With one of the last three, the new batch is another attempt of the campaign.")
-    with_attempts: Optional[StrictBool] = Field(default=None, description="Whether each row has the best outcome among all attempts of the batch. Default: false.")
+    with_attempts: Optional[StrictBool] = Field(default=None, description="Whether each row has the best outcome among all attempts of the batch. Default: true, unless `again` is set, the batch is itself a later attempt, or the outcome is `all`, `cancelled`, `failed` or `expired`.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["again", "batch_id", "button", "outcome", "with_attempts"]
 

@@ -32,6 +32,8 @@ class EventType(str, Enum):
     ENDPOINT_DOT_DISABLED = 'endpoint.disabled'
     ENDPOINT_DOT_GAP = 'endpoint.gap'
     TEMPLATE_DOT_CHANGED = 'template.changed'
+    RECIPIENT_DOT_OPT_OUT_LIFTED = 'recipient.opt_out_lifted'
+    BATCH_DOT_NOT_STARTED = 'batch.not_started'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

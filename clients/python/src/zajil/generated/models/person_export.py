@@ -24,7 +24,7 @@ class PersonExport(BaseModel):
     All that the account holds about a person.
     """ # noqa: E501
     addresses: List[StrictStr] = Field(description="The address that you asked for, and those that WhatsApp has reported together with it.")
-    callbacks: Optional[List[Dict[str, Any]]] = Field(default=None, description="What Meta posted about the person, as far as it is stored for webhooks in Meta's format.")
+    callbacks: Optional[List[Dict[str, Any]]] = Field(default=None, description="What Meta posted about the person, as far as it is stored for webhooks in Meta's format. If a callback also names other people, its `value` has only `withheld` and `received_at`.")
     contacts: List[Contact] = Field(description="Contacts with their phone number.")
     inbound: List[Inbound] = Field(description="Messages from the person and echoes of those to them, newest first. Their files are at `media.url`.")
     list_rows: Optional[List[PersonRow]] = Field(default=None, description="Rows of lists that became messages.")

@@ -22,7 +22,7 @@ class WebhookChange(BaseModel):
     Fields of a webhook to change.
     """ # noqa: E501
     accept_redirects: Optional[StrictBool] = Field(default=None, description="Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.")
-    all_changes: Optional[StrictBool] = Field(default=None, description="For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls, the statuses of templates, and those of messages that Zajil did not send.")
+    all_changes: Optional[StrictBool] = Field(default=None, description="For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls, `played`, the statuses of templates, and those of messages that Zajil did not send.")
     enabled: Optional[StrictBool] = Field(default=None, description="`false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all later events.")
     events: Optional[List[EventType]] = Field(default=None, description="Types of the events. An empty list means all.")
     events_per_post: Optional[Annotated[int, Field(le=100, strict=True, ge=1)]] = Field(default=None, description="Maximum number of events in a post, from 1 to 100. With more than 1, every body has the type `events`, and `data.events` is a list of events.")

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.delivery_attempt import DeliveryAttempt
@@ -28,10 +28,11 @@ class WebhookDelivery(BaseModel):
     id: StrictStr = Field(description="Pass this as `delivery_id` to send the event again.")
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the message that the event concerns.")
     next_attempt_at: Optional[datetime] = Field(default=None, description="Earliest time of the next attempt.")
+    other_change: Optional[StrictBool] = Field(default=None, description="Whether this is a post that `all_changes` has added. Such a post has no type of its own, so its `event` is `message.received`.")
     result: DeliveryResult = Field(description="Result of the last attempt: `delivered`, `failed` (there will be another one), `given_up` or `gone` (the URL answered with status 410).")
     webhook_id: StrictStr = Field(description="Value of the header `webhook-id`.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["attempts", "event", "id", "message_id", "next_attempt_at", "result", "webhook_id"]
+    __properties: ClassVar[List[str]] = ["attempts", "event", "id", "message_id", "next_attempt_at", "other_change", "result", "webhook_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -113,6 +114,7 @@ class WebhookDelivery(BaseModel):
             "id": obj.get("id"),
             "message_id": obj.get("message_id"),
             "next_attempt_at": obj.get("next_attempt_at"),
+            "other_change": obj.get("other_change"),
             "result": obj.get("result"),
             "webhook_id": obj.get("webhook_id")
         })

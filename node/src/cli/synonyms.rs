@@ -20,13 +20,13 @@ const NOUNS: &[&[&str]] = &[
 ];
 
 /// Words that mean the same subcommand. `create` is not `send`, and `stop` is neither `pause` nor
-/// `cancel`, because a wrong guess could not be undone.
+/// `cancel`, because a wrong guess could not be undone. `erase` promises more than `delete`.
 const VERBS: &[&[&str]] = &[
     &["list", "ls"],
     &["show", "get", "info", "status"],
     &["create", "add", "new"],
     &["update", "edit", "set"],
-    &["delete", "remove", "rm", "revoke", "erase"],
+    &["delete", "remove", "rm"],
     &["resume", "unpause"],
     &["retry", "resend", "replay"],
     &["export", "report"],

@@ -101,6 +101,10 @@ fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
         config.data_dir.display()
     ));
     output::print_line(&what_is_missing(backup_at.map(ApiTime), &[]));
+    output::print_line(
+        "A backup does not contain secrets.key. The node needs its old key to use the secrets of \
+         numbers and webhooks.",
+    );
     Ok(ExitCode::SUCCESS)
 }
 

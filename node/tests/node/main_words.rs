@@ -34,6 +34,7 @@ fn guesses_of_a_new_user_are_commands() {
 fn ambiguous_verbs_are_refused() {
     assert!(parses("contacts rm a"));
     assert!(!parses("contact group rm a") && !parses("campaign stop a"));
+    assert!(!parses("contact erase a") && !parses("number revoke a"));
 }
 
 #[test]

@@ -336,6 +336,7 @@ async fn list(client: &NodeClient, json: bool) -> Result<()> {
 
 fn note(row: &Listed) -> String {
     match row.batch.retry_of {
+        _ if row.batch.start_refusal.is_some() => "could not start".to_owned(),
         Some(id) => format!("retry of {id}"),
         None if screen::awaits_rows(&row.batch) => "waits for more rows".to_owned(),
         None => String::new(),

@@ -76,6 +76,7 @@ pub enum KeyAction {
         named: String,
     },
     /// Revoke an API key. The key stops working within 5 seconds.
+    #[command(aliases = ["delete", "remove", "rm"])]
     #[command(after_help = examples(&["zajil key revoke 4711"]))]
     Revoke {
         /// Name or id of the API key.

@@ -16,7 +16,7 @@ const HOLDERS: [&str; 5] = ["value", "granted", "accepted", "allowed", "enabled"
 /// Parts of the names of objects whose consent is not about messages.
 const OTHER_TOPICS: [&str; 6] = ["mail", "push", "call", "cookie", "tracking", "analytics"];
 
-/// Returns each clear yes or no in a member as a cell, with a name such as `consent.whatsapp`.
+/// Returns each answer about consent in a member as a cell, with a name such as `consent.whatsapp`.
 pub fn nested_answers(name: &str, value: &Value) -> Vec<(String, String)> {
     let mut answers = Vec::new();
     collect(&[], name, value, &mut answers);
@@ -43,7 +43,8 @@ fn collect(parents: &[&str], name: &str, value: &Value, answers: &mut Vec<(Strin
         }
         Value::String(text) => answers.extend(answer(&path, text)),
         Value::Bool(_) | Value::Number(_) => answers.extend(answer(&path, &value.to_string())),
-        Value::Null | Value::Array(_) => {}
+        Value::Null => answers.extend(answer(&path, "")),
+        Value::Array(_) => {}
     }
 }
 
@@ -55,5 +56,8 @@ fn answer(path: &[&str], text: &str) -> Option<(String, String)> {
         column.is_certain().then_some((column, name))
     })?;
     let is_clear = matches!(column.read(text), Some(Consent::Given | Consent::Denied));
-    (is_clear && !text.is_empty()).then(|| (name, text.to_owned()))
+    // Any other member, such as `consent.text`, may describe the consent instead of giving it.
+    let last = path.last()?;
+    let is_answer = *last == name || is_among(last, &["whatsapp"]);
+    (is_answer || (is_clear && !text.is_empty())).then(|| (name, text.to_owned()))
 }

@@ -238,6 +238,8 @@ async fn nested_no_counts_unless_it_is_about_something_else() {
         json!({ "settings": { "opt_out": { "value": true } } }),
         json!({ "consent": { "whatsapp": true, "sms": false, "text": "Join us" } }),
         json!({ "email": { "opt_out": true }, "order": { "paid": false } }),
+        json!({ "consent": { "whatsapp": "pending" } }),
+        json!({ "consent": { "whatsapp": null } }),
     ];
     let lines = (1..).zip(rows).map(|(person, mut row)| {
         row["recipient"] = json!(number(person));

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{ErrorCode, Problem, ProblemCode, code};
+use super::{ErrorCode, Problem, ProblemCode, catalogue, code};
 
 /// The owner of a batch answers an upload with this sentence while it reads the excluded people.
 /// A node of 0.4 repeats its request only if it gets exactly these words, so they are not in the
@@ -64,10 +64,12 @@ pub fn as_sentence<S: Serializer>(problem: &Problem, to: S) -> Result<S::Ok, S::
     to.collect_str(problem)
 }
 
-/// For `#[serde(deserialize_with)]`: reads the reason why something is unavailable. The caller adds
-/// its code with [`Problem::with_code`].
+/// For `#[serde(deserialize_with)]`: reads the reason why something is unavailable. It gets its code
+/// if the catalogue has exactly this sentence. Otherwise, the caller adds the code with
+/// [`Problem::with_code`].
 pub fn unavailable<'de, D: Deserializer<'de>>(from: D) -> Result<Problem, D::Error> {
-    Ok(uncoded(String::deserialize(from)?, ErrorCode::Unavailable))
+    let (sentence, kind) = (String::deserialize(from)?, ErrorCode::Unavailable);
+    Ok(catalogue::find(&sentence, kind).unwrap_or_else(|| uncoded(sentence, kind)))
 }
 
 /// Like [`unavailable`], for the reason why something is not possible in the current state.

@@ -48,7 +48,7 @@ const BODY_REFUSALS: [(u16, &str); 3] = [
 ];
 
 /// Routes that the Integration API got later. They keep their released ids in the Dashboard API.
-const RELEASED_FOR_DASHBOARD: [&str; 1] = ["export_contacts"];
+const RELEASED_FOR_DASHBOARD: [&str; 2] = ["export_contacts", "export_suppressions"];
 
 const FAILURE: Content = Content::json::<Failure>();
 

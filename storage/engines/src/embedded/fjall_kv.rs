@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use fjall::config::PartitioningPolicy;
 use fjall::{
     AbstractTree, Database, Keyspace, KeyspaceCreateOptions, KvSeparationOptions, PersistMode,
     Readable, Snapshot,
@@ -73,8 +74,16 @@ pub(super) struct FjallKv {
     unfinished_bytes: AtomicU64,
 }
 
+/// fjall stores these options when it creates a keyspace, and ignores them afterwards.
 fn main_options() -> KeyspaceCreateOptions {
-    KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES)
+    // A compaction writes the index and the filter of a table in parts. Otherwise, it would keep
+    // their keys until the table is complete, and a key keeps the whole block from which it was
+    // read. With large rows that compress well, that was 700 MiB for a table.
+    let after_first_level = || PartitioningPolicy::new([false, true]);
+    KeyspaceCreateOptions::default()
+        .max_memtable_size(MEMTABLE_BYTES)
+        .index_block_partitioning_policy(after_first_level())
+        .filter_block_partitioning_policy(after_first_level())
 }
 
 fn period_options() -> KeyspaceCreateOptions {

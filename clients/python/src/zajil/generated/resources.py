@@ -1859,15 +1859,15 @@ class AsyncContactsResource:
     async def delete_contact_group(
         self,
         id: int,
-        clear: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        clear: Optional[bool] = None,
     ) -> models.Done:
         'Deletes a named group.'
-        return await self._threads.wrap(self._resource.delete_contact_group)(id=id, clear=clear, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.delete_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, clear=clear)
 
     @overload
     async def delete_matching_contacts(

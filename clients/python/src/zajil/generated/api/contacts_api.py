@@ -1904,7 +1904,6 @@ class ContactsApi:
     def delete_contact_group(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
-        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1917,6 +1916,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
     ) -> models.Done:
         """Deletes a named group.
 
@@ -1983,7 +1983,6 @@ class ContactsApi:
     def delete_contact_group_with_http_info(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
-        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1996,6 +1995,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
     ) -> ApiResponse[models.Done]:
         """Deletes a named group.
 
@@ -2062,7 +2062,6 @@ class ContactsApi:
     def delete_contact_group_without_preload_content(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
-        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2075,6 +2074,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        clear: Annotated[Optional[StrictBool], Field(description="Whether its contacts leave it. By default, they keep its id")] = None,
     ) -> RESTResponseType:
         """Deletes a named group.
 

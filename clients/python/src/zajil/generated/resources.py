@@ -843,15 +843,15 @@ class AsyncBatchesResource:
         columns: Optional[str] = None,
         time_zone: Optional[str] = None,
         with_attempts: Optional[bool] = None,
-        left_out: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        left_out: Optional[bool] = None,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, left_out=left_out, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, left_out=left_out)
 
     get_campaign_report = get_batch_report
 

@@ -1944,7 +1944,6 @@ class BatchesApi:
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1957,6 +1956,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> str:
         """Downloads a report of a batch as CSV.
 
@@ -2047,7 +2047,6 @@ class BatchesApi:
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2060,6 +2059,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> ApiResponse[str]:
         """Downloads a report of a batch as CSV.
 
@@ -2150,7 +2150,6 @@ class BatchesApi:
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2163,6 +2162,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> RESTResponseType:
         """Downloads a report of a batch as CSV.
 

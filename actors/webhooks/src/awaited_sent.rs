@@ -19,7 +19,8 @@ use super::new_events::{KnownStatus, Located};
 /// The longest wait after Meta has accepted a message. Then the event is translated.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The longest wait at 2,000 messages a second: about five megabytes. Further events do not wait.
+/// Number of events that can wait: ten seconds of 2,000 messages a second, in about five megabytes.
+/// Further events do not wait.
 const MAX_AWAITED: usize = 20_000;
 
 #[derive(Default)]

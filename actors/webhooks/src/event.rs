@@ -61,7 +61,7 @@ pub struct EventDetails {
     /// Position in the change feed behind the event. A receiver that lost events can read the feed
     /// from the last position that it knows.
     pub cursor: FeedCursor,
-    /// For [`FeedCursor::for_client`].
+    /// The id of the latest restore, for [`FeedCursor::for_client`].
     pub last_fork: Option<u64>,
 }
 

@@ -15,7 +15,7 @@ use zajil_tasks::boxed;
 use super::{Feed, FeedCursor};
 use crate::directory::stored_accounts;
 
-/// Oldest first.
+/// The restores that the change feed has gone through, oldest first.
 pub const FORKS: TypedTable<(), (), Vec<Fork>> = TypedTable::new(
     Table::Meta,
     "restores of the change feed",

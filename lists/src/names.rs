@@ -1,6 +1,6 @@
 //! Column names that are recognized: those for phone numbers, calling codes and instructions.
 
-use zajil_model::column::{ConsentColumn, is_among};
+use zajil_model::column::is_among;
 
 mod calling_codes;
 mod phones;
@@ -53,10 +53,4 @@ pub(crate) fn is_instruction(name: &str) -> bool {
 /// Returns whether a column with this name probably has phone numbers.
 pub(crate) fn is_phone_name(name: &str) -> bool {
     is_among(name, PHONE_NAMES)
-}
-
-/// Returns whether a column is about consent. If a row lacks its cell, that counts as an empty one,
-/// because otherwise the row would look like one of a list without this column.
-pub(crate) fn is_consent(name: &str) -> bool {
-    ConsentColumn::named(name).is_some_and(ConsentColumn::is_certain)
 }

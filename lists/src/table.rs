@@ -1,13 +1,13 @@
 //! Assigns the cells of a row to the columns of the list, for CSV and worksheets.
 
-use zajil_model::column::are_same;
+use zajil_model::column::{are_same, is_consent};
 use zajil_model::problem;
 
 use crate::cell_fault::CellFault;
 use crate::corrections::{FIELD_COLUMNS, own_columns};
 use crate::header::Header;
 use crate::limits::MAX_CELL_BYTES;
-use crate::names::{is_consent, is_instruction};
+use crate::names::is_instruction;
 use crate::row::{RowContent, RowError};
 
 /// Number of readings of a row with too many cells: enough for an address with three commas.
@@ -23,6 +23,8 @@ pub(crate) struct Table {
     client_ref: Option<usize>,
     /// For each column.
     is_instruction: Vec<bool>,
+    /// Columns about consent. If a row lacks such a cell, that counts as an empty one, because
+    /// otherwise the row would look like one of a list without this column.
     consent: Vec<usize>,
 }
 

@@ -20,8 +20,8 @@ pub use answers::is_question;
 pub use columns::Columns;
 pub use condition::{Condition, Operator};
 pub use consent::{
-    Consent, ConsentColumn, Medium, declines_offers, forbids, is_date_of_consent, names_offers,
-    says_no, says_stop, says_yes,
+    Consent, ConsentColumn, Medium, declines_offers, forbids, is_consent, is_date_of_consent,
+    names_offers, says_no, says_stop, says_yes,
 };
 pub use contact::{ContactColumn, person_name};
 pub use filter::{

@@ -3,7 +3,7 @@
 use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};
 use zajil_contract::lists::Conditions;
 use zajil_lists::quoted;
-use zajil_model::column::{Columns, ConsentColumn, are_same, is_among};
+use zajil_model::column::{Columns, are_same, is_among, is_consent};
 use zajil_model::problem::{self, Problem};
 
 use crate::call::{Call, Context};
@@ -66,7 +66,7 @@ pub(super) async fn check_conditions(call: &Context, only: Option<&Conditions>) 
 pub(super) fn check_name(name: &str) -> Result<(), Problem> {
     if is_among(name, &RESERVED) {
         Err(problem::contact_column_reserved(name))
-    } else if ConsentColumn::named(name).is_some_and(ConsentColumn::is_certain) {
+    } else if is_consent(name) {
         Err(problem::contact_column_is_consent(name))
     } else {
         Ok(())

@@ -4,11 +4,11 @@ use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use zajil_model::column::{are_same, nested_answers};
+use zajil_model::column::{are_same, is_consent, nested_answers};
 use zajil_model::problem;
 
 use crate::limits::MAX_CELL_BYTES;
-use crate::names::{UNSUPPORTED, is_consent, is_time_of_sending};
+use crate::names::{UNSUPPORTED, is_time_of_sending};
 use crate::row::{RowContent, RowError, SOURCE_MEMBER, Source};
 use crate::table::check_length;
 
@@ -95,9 +95,9 @@ impl Object {
     }
 }
 
-/// Of a nested object, only its answers about consent are read.
+/// Of nested objects, also those in an array, only the answers about consent are read.
 fn answers_in(name: &str, value: &RawValue) -> Vec<(String, String)> {
-    let json = Some(value.get()).filter(|json| json.starts_with('{'));
+    let json = Some(value.get()).filter(|json| json.starts_with(['{', '[']) && json.contains('{'));
     let object = json.and_then(|json| serde_json::from_str(json).ok());
     object.map_or_else(Vec::new, |object| nested_answers(name, &object))
 }

@@ -187,6 +187,11 @@ impl ConsentColumn {
     }
 }
 
+/// Returns whether the name alone shows that a column is about consent.
+pub fn is_consent(name: &str) -> bool {
+    ConsentColumn::named(name).is_some_and(ConsentColumn::is_certain)
+}
+
 /// Returns whether the cells of a row say no to messages with this purpose.
 pub fn forbids(cells: &[(ConsentColumn, &str)], purpose: Purpose) -> bool {
     let ignores_sms = cells

@@ -240,6 +240,20 @@ async fn nested_no_counts_unless_it_is_about_something_else() {
         json!({ "email": { "opt_out": true }, "order": { "paid": false } }),
         json!({ "consent": { "whatsapp": "pending" } }),
         json!({ "consent": { "whatsapp": null } }),
+        json!({ "consents": [{ "granted": false, "at": "2026-03-01T10:00:00Z" }] }),
+        json!({ "consents": [
+            { "channel": "whatsapp", "granted": true },
+            { "channel": "whatsapp", "granted": false },
+        ] }),
+        json!({ "consents": [
+            { "channel": "whatsapp", "granted": true },
+            { "channel": "sms", "granted": false },
+        ] }),
+        json!({ "consents": [
+            { "type": "terms", "granted": false },
+            { "type": "marketing", "channel": "email", "granted": false },
+        ] }),
+        json!({ "plans": [{ "subscribed": false }] }),
     ];
     let lines = (1..).zip(rows).map(|(person, mut row)| {
         row["recipient"] = json!(number(person));
@@ -256,8 +270,8 @@ async fn nested_no_counts_unless_it_is_about_something_else() {
     )
     .await;
 
-    assert_eq!(reached(&server, id).await, [4, 5]);
-    assert_eq!(declined(&server, id).await, [1, 2, 3]);
+    assert_eq!(reached(&server, id).await, [4, 5, 10, 11, 12]);
+    assert_eq!(declined(&server, id).await, [1, 2, 3, 8, 9]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -11,6 +11,7 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_model::address::Address;
 use zajil_model::problem::{self, Problem};
+use zajil_model::suppression::OptOutScope;
 
 use crate::accounts::country::default_country;
 use crate::call::{Call, Reply};
@@ -88,10 +89,17 @@ async fn create_suppression(call: &Call<CreateSuppression>) -> Answer<Reply<Supp
     call.validate(report)?;
     let recipient = recipient.ok_or(ApiError::INTERNAL)?;
     call.run_once(async {
+        let scope = body.scope.unwrap_or_default();
+        if scope == OptOutScope::Marketing {
+            let list = call.opt_outs().list();
+            let earlier = list.entries(call.account, &recipient).await?;
+            let has_wider = earlier.iter().any(|entry| entry.scope > scope);
+            call.warn(has_wider.then(problem::wider_opt_out_stays));
+        }
         call.intends(None, recipient.masked()).await?;
         let entry = opt_outs::Suppression {
             recipient: recipient.clone(),
-            scope: body.scope.unwrap_or_default(),
+            scope,
             reason: body.reason.map(|reason| reason.0),
             source: call.source().to_owned(),
             created_at: call.now(),

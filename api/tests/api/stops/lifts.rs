@@ -47,6 +47,20 @@ async fn start_and_deletion_report_what_remains() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn narrower_opt_out_warns_that_the_wider_one_stays() {
+    let server = TestServer::new().await;
+    let mut warnings = Vec::new();
+
+    for scope in ["marketing", "marketing", "all", "marketing"] {
+        let entry = json!({ "phone_number": SARA, "scope": scope });
+        let created = server.post("/suppressions", entry).await;
+        warnings.push(created.has_cause("wider_opt_out_stays"));
+    }
+
+    assert_eq!(warnings, [false, false, false, true]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn dismissal_and_lift_cause_an_event() {
     let server = TestServer::new().await;
     change_account(&server, json!({ "ambiguous_words_stop": "all" })).await;

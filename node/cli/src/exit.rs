@@ -95,6 +95,9 @@ pub fn to_json(error: &anyhow::Error) -> Value {
         if let Some(errors) = &refusal.failure.errors {
             body["errors"] = json!(errors);
         }
+        if !refusal.failure.causes.is_empty() {
+            body["causes"] = json!(refusal.failure.causes);
+        }
         if let Some(wait) = refusal.retry_after {
             body["retry_after"] = wait.as_secs().into();
         }

@@ -56,6 +56,11 @@ fn name_means_the_campaign_with_its_retries() {
         "{screen}"
     );
     assert!(shop.text("campaign report guests").contains(",pending,"));
+    assert!(
+        !shop
+            .text("campaign show guests")
+            .contains("--with-attempts")
+    );
     let messages = shop.json("message list --campaign guests");
     assert_eq!(messages.as_array().map(Vec::len), Some(2));
     for verb in ["pause", "resume", "cancel"] {
@@ -121,6 +126,27 @@ fn update_changes_rate_and_options_together() {
 
     assert_eq!(number["pacing"]["rate"]["count"], 3.0);
     assert_eq!(number["transport_settings"]["script"], "{}");
+}
+
+#[test]
+fn reused_name_lists_its_campaigns_with_their_states() {
+    let shop = Shop::start();
+    let old = shop.draft("--content Hi")["id"].take();
+    shop.json("campaign cancel guests");
+    let new = shop.draft("--content Hello")["id"].take();
+
+    for line in [format!("{old}  cancelled"), format!("{new}  draft")] {
+        shop.assert_fails("campaign pause guests", 2, &line);
+    }
+}
+
+#[test]
+fn error_as_json_has_its_causes() {
+    let shop = Shop::start();
+
+    let line = "message send --number my-instance +12 Hi --json";
+
+    shop.assert_fails(line, 4, r#""code":"phone_length""#);
 }
 
 #[test]

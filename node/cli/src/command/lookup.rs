@@ -7,7 +7,7 @@ use zajil_model::phone::Phone;
 
 use crate::client::{Client, NodeClient};
 use crate::exit::{NotFound, UsageError};
-use crate::output::shown;
+use crate::output::{shown, shown_time};
 
 mod campaign;
 
@@ -22,12 +22,12 @@ pub(super) async fn key(client: &NodeClient, named: &str) -> Result<u64> {
         return Ok(id);
     }
     let keys = client.call(ListApiKeys::call()).await?.data;
-    let ids = Vec::from_iter(
+    let found = Vec::from_iter(
         keys.iter()
             .filter(|key| key.name == named && key.revoked_at.is_none())
-            .map(|key| key.id),
+            .map(|key| (key.id, shown_time(key.created_at))),
     );
-    only_one(&ids, "key", named, "zajil key list")
+    only_one(&found, "key", named, "zajil key list")
 }
 
 /// Returns the id of a contact, given as its id, its phone number with `+`, or its name.
@@ -52,20 +52,22 @@ pub(super) async fn contact(client: &NodeClient, named: &str) -> Result<u64> {
     let matches = contacts
         .iter()
         .filter(|contact| contact.phone_number == wanted || contact.name.as_ref() == Some(&wanted));
-    let ids = Vec::from_iter(matches.map(|contact| contact.id));
-    only_one(&ids, "contact", named, "zajil contact list")
+    let found = Vec::from_iter(matches.map(|contact| (contact.id, shown(&contact.phone_number))));
+    only_one(&found, "contact", named, "zajil contact list")
 }
 
-/// Never guesses between several matches, because the command may cancel or delete its match.
-fn only_one(ids: &[u64], kind: &str, named: &str, list: &str) -> Result<u64> {
-    match ids {
-        [id] => Ok(*id),
+/// Never guesses between several matches, because the command may cancel or delete its match. Each
+/// match is an id, with a description by which a person can tell it from the others.
+fn only_one(found: &[(u64, String)], kind: &str, named: &str, list: &str) -> Result<u64> {
+    let line = |(id, description): &(u64, String)| format!("\n  {id}  {description}");
+    match found {
+        [(id, _)] => Ok(*id),
         [] => bail!(NotFound(format!(
             "found no {kind} {named}: `{list}` shows the ids"
         ))),
         _ => bail!(UsageError(format!(
-            "several {kind}s are called {named}. Give one of these ids instead: {}",
-            shown(ids)
+            "several {kind}s are called {named}. Give one of these ids instead:{}",
+            String::from_iter(found.iter().map(line))
         ))),
     }
 }

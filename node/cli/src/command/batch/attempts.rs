@@ -27,13 +27,15 @@ pub(super) async fn show(
 ) -> Result<()> {
     let call =
         |is_merged: bool| GetBatch::call(campaign.first).with_attempts(is_merged.then_some(true));
-    if json || !output::is_terminal() {
-        return super::show(client, call(with_attempts || campaign.has_retries()), json).await;
+    let is_for_script = json || !output::is_terminal();
+    let mut is_merged = with_attempts || (is_for_script && campaign.has_retries());
+    if json {
+        return super::show(client, call(is_merged), json).await;
     }
-    let mut batch = client.call(call(with_attempts)).await?;
-    let mut is_merged = with_attempts;
+    let mut batch = client.call(call(is_merged)).await?;
     // An API key may not be allowed to read all attempts. The screen then names them.
     if !is_merged
+        && !is_for_script
         && !batch.data.attempts.is_empty()
         && batch.data.taken <= MAX_MERGED_ROWS
         && let Ok(merged) = client.call(call(true)).await

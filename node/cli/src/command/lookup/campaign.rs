@@ -8,7 +8,7 @@ use zajil_contract::words::BatchState;
 use super::{SEARCHED, only_one};
 use crate::client::{Client, NodeClient};
 use crate::exit::UsageError;
-use crate::output::shown;
+use crate::output::{shown, shown_time};
 
 pub(crate) struct Campaign {
     /// The batch with the list, or the one whose id was given.
@@ -29,8 +29,11 @@ pub(crate) async fn campaign(client: &NodeClient, named: &str) -> Result<Campaig
     let is_named = |batch: &&BatchSummary| batch.name == named && !is_void(batch);
     let is_first = |batch: &&BatchSummary| lineage(&batches, batch).filter(is_named).count() == 1;
     let firsts = batches.iter().filter(is_named).filter(is_first);
-    let ids = Vec::from_iter(firsts.map(|batch| batch.id));
-    let first = only_one(&ids, "campaign", named, "zajil campaign list")?;
+    let found = Vec::from_iter(firsts.map(|batch| {
+        let (state, created) = (shown(&batch.state), shown_time(batch.created_at));
+        (batch.id, format!("{state}, created {created}"))
+    }));
+    let first = only_one(&found, "campaign", named, "zajil campaign list")?;
     let belongs = |batch: &&BatchSummary| {
         !is_void(batch) && lineage(&batches, batch).any(|earlier| earlier.id == first)
     };

@@ -1,7 +1,7 @@
 //! The commands that send the unsent rows of a batch.
 
 use zajil_contract::batches::{BatchDetail, BatchSummary, Exclusion, RetryOption};
-use zajil_contract::words::{BatchState, Duplicates, Status};
+use zajil_contract::words::{BatchState, Duplicates, PausedBy, Status};
 
 use crate::output::{shown, shown_time};
 
@@ -89,7 +89,12 @@ fn options(audience: &Exclusion) -> String {
 }
 
 fn start(batch: &BatchSummary) -> Option<String> {
+    let is_paused_by_hand = batch
+        .pause
+        .as_ref()
+        .is_some_and(|pause| pause.by == PausedBy::Client);
     let (when, verb) = match (&batch.state, batch.not_before) {
+        (BatchState::Paused, _) if is_paused_by_hand => ("To continue".to_owned(), "resume"),
         (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
         (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,
         (BatchState::Draft, Some(time)) => (

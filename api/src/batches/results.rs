@@ -128,6 +128,12 @@ impl ButtonLabels {
             .to_owned()
     }
 
+    /// Whether a button has this label, in its own language or in that of the fallback.
+    pub(crate) fn counts_under(&self, key: ButtonKey, label: &str) -> bool {
+        let mut keys = [key, self.original(key)].into_iter();
+        keys.any(|key| self.label(key).trim() == label.trim())
+    }
+
     /// Returns a label as the template writes it. The error ends a sentence about its field.
     pub(super) fn find(&self, typed: &str) -> Result<String, Problem> {
         let labels: Vec<_> = self.labels.values().map(|label| label.trim()).collect();

@@ -105,6 +105,18 @@ impl SourceLookup<'_> {
             again: rows.again == Some(true),
             ..EarlierRows::of(record.id, rows.outcome)
         };
+        // Only the sender can tell whether the buttons in one position mean the same.
+        if let Some(button) = &found.button
+            && !found.translated_buttons.is_empty()
+        {
+            let others = found
+                .translated_buttons
+                .iter()
+                .map(|key| labels.label(*key));
+            let others = Vec::from_iter(others).join(", ");
+            self.warnings
+                .push(problem::button_includes_translations(button, others));
+        }
         if rows.outcome != RowOutcome::All {
             Box::pin(self.warn_of_other_outcomes(&record, &found, named)).await?;
         }

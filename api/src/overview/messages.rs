@@ -157,9 +157,8 @@ impl Query {
                     .map(|batch| ButtonLabels::of(&batch.text))
                     .unwrap_or_default();
                 let button = self.button.as_deref();
-                let is_wanted = |key: &ButtonKey| {
-                    button.is_none_or(|only| labels.label(*key).trim() == only.trim())
-                };
+                let is_wanted =
+                    |key: &ButtonKey| button.is_none_or(|only| labels.counts_under(*key, only));
                 let mut first = Vec::from_iter(totals.results.taps().map(|(key, _)| key));
                 if matches!(figure, Figure::LastTaps) {
                     let last = totals.results.last_taps().map(|(key, _)| key);

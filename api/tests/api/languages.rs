@@ -239,13 +239,18 @@ async fn taps_add_up_across_languages_and_retries() {
         taps("أرني العروض", 2)
     );
     assert_eq!(merged["button_taps"], taps("Show me", 3));
+    let path = format!("/overview/messages?batch_id={id}&status=tapped&button=Show%20me");
+    let listed = server.dashboard("GET", &path, Value::Null).await.data();
+    assert_eq!(listed["total"], 2);
+    assert_eq!(listed["data"].as_array().map(Vec::len), Some(2));
 
     let (next, mut tapped) = (
         create(&server, batch("{{name}}")).await,
         rows_of(id, "tapped"),
     );
     tapped["batches"][0]["button"] = json!("show me");
-    take(&server, next, tapped).await;
+    let taken = take(&server, next, tapped).await;
+    assert!(taken.has_cause("button_includes_translations"));
     assert_eq!(messages(&server, next).await.1, ["A", "B", "C"]);
 }
 

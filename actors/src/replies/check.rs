@@ -6,6 +6,7 @@ use zajil_model::id::AccountId;
 use zajil_model::inbound::InboundMessage;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
+use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::Replies;
@@ -81,6 +82,12 @@ impl Replies {
         {
             return Ok(ReplyState::Delivered);
         }
+        let taps = latest.iter().filter(|record| {
+            record.message.is_tap()
+                && record.id > conversation.latest
+                && conversation.instances.contains(&record.instance)
+        });
+        let tapped_at = taps.map(|tap| tap.received_at).min();
         let mut state = ReplyState::Unanswered;
         for address in addresses {
             let filter = ListFilter {
@@ -89,7 +96,7 @@ impl Replies {
             };
             let request = ListRequest::new(filter, None, SEARCHED_MESSAGES);
             for sent in self.node.queries.list(request).await?.messages {
-                state = state.max(state_after(&sent, conversation));
+                state = state.max(state_after(&sent, conversation, tapped_at));
             }
         }
         Ok(state)
@@ -111,12 +118,21 @@ fn is_echoed_answer(record: &InboundRecord, conversation: &Conversation) -> bool
 }
 
 /// While a free text is possible, a template is taken for a notification, such as a login code.
-fn state_after(sent: &MessageRecord, conversation: &Conversation) -> ReplyState {
+///
+/// `tapped_at` is the time of the person's first tap since the question. A later message may be a
+/// bot's answer to that tap, so it counts only if it says that its author has seen the question.
+fn state_after(
+    sent: &MessageRecord,
+    conversation: &Conversation,
+    tapped_at: Option<Timestamp>,
+) -> ReplyState {
     let message = sent.message();
+    let has_seen_question = match message.last_seen {
+        Some(seen) => seen >= conversation.latest,
+        None => tapped_at.is_none_or(|tapped| sent.chunk.created_at < tapped),
+    };
     let is_answer = sent.chunk.batch().is_none()
-        && message
-            .last_seen
-            .is_none_or(|seen| seen >= conversation.latest)
+        && has_seen_question
         && match message.payload.kind() {
             "template" => !conversation.was_open(sent.chunk.created_at),
             "edit" => false,

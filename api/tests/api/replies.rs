@@ -178,6 +178,26 @@ async fn tap_needs_no_answer_hides_no_question_and_opens_the_window() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn answer_to_a_tap_leaves_the_question_open() {
+    let server = TestServer::with_window_of_a_day().await;
+    let tap =
+        json!({ "kind": "button", "text": "Code", "selected": { "id": "1", "title": "Code" } });
+    write(&server, SARA, "Refund?", 9).await;
+    write(&server, OMAR, "Price?", 9).await;
+    send(&server, OMAR, "service").await;
+    sleep(Duration::from_secs(1)).await;
+    receive(&server, SARA, 0, tap.clone()).await;
+    receive(&server, OMAR, 0, tap).await;
+
+    send(&server, SARA, "service").await;
+
+    assert_eq!(
+        listed(&server).await,
+        ["Refund? unanswered", "Price? answered"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn question_after_a_stop_is_listed() {
     let server = TestServer::with_window_of_a_day().await;
     write(&server, SARA, "STOP", 9).await;

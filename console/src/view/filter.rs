@@ -5,6 +5,7 @@ mod editor;
 #[cfg(test)]
 mod tests;
 
+use zajil_contract::causes::Cause;
 use zajil_contract::lists::{Condition, Operator};
 
 use crate::failure::Failure;
@@ -67,10 +68,13 @@ impl Filter {
         let Some(rule) = self.rules.iter().find(|rule| rule.conditions().is_none()) else {
             return Ok(());
         };
-        let text = visit.translate_with(
-            "Choose a valid value for “{}”, or remove this filter.",
-            &rule.column,
-        );
+        let text = match rule.fault() {
+            Some(cause) => visit.say(&cause),
+            None => visit.translate_with(
+                "Choose a valid value for “{}”, or remove this filter.",
+                &rule.column,
+            ),
+        };
         Err(Failure::field(&rule.field("column"), &text))
     }
 
@@ -190,6 +194,12 @@ impl Rule {
                 .chain(typed)
                 .collect(),
         }
+    }
+
+    /// Says why a value is invalid, such as `2,500`, which can be read as two numbers.
+    fn fault(&self) -> Option<Cause> {
+        let problem = |value| Condition::new(&self.column, self.comparison.operator, value).err();
+        Some(Cause::from(&self.values().into_iter().find_map(problem)?))
     }
 
     /// `None` if the rule has no value, or an invalid one.

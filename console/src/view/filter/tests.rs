@@ -37,6 +37,18 @@ fn conditions_become_rules_and_come_back_unchanged() {
 }
 
 #[test]
+fn ambiguous_number_has_its_own_error() {
+    let fault = |number: &str| {
+        let value = format!("filter.0.number.Spent={number}");
+        let filter = read(&["filter.0.column=Spent", "filter.0.comparison=less", &value]);
+        filter.rules[0].fault().map(|cause| cause.code)
+    };
+
+    assert_eq!(fault("2,500").as_deref(), Some("bound_unreadable"));
+    assert_eq!(fault("2500"), None);
+}
+
+#[test]
 fn rule_takes_only_the_values_of_its_column() {
     let filter = read(&[
         "filter.3.column=City",

@@ -75,7 +75,12 @@ impl AddressLink {
         // id counts as one of its number, and a hidden id takes the copies that its number has.
         let goes_on = self.from.needs_linked_phone()
             && matches!(request.wish, Wish::Stop(_) | Wish::PossibleStop(_));
-        let is_carried = !request.is_copy || self.to.needs_linked_phone() || self.joins_numbers();
+        // A STOP belongs to a user id, and its phone number has only a copy. The notice of a move may
+        // name only that number, so a move takes the copies along. An erasure is about data, and the
+        // copy of one may come from an earlier owner of the number.
+        let moves_along = self.moved_at.is_some() && request.wish != Wish::Erase;
+        let is_carried =
+            !request.is_copy || moves_along || self.to.needs_linked_phone() || self.joins_numbers();
         let is_copy = if self.joins_numbers() {
             request.is_copy
         } else {

@@ -204,6 +204,35 @@ async fn opt_out_moves_with_its_person_in_any_order() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stop_follows_a_move_that_names_only_phone_numbers() {
+    const NEW: &str = "+966500000777";
+    for order in [[0, 1], [1, 0]] {
+        let world = World::new(per_second(1.0)).await;
+        let messages = [
+            world.written(&person(Some(ANNA), Some("SA.1")), "STOP", 9),
+            InboundMessage {
+                kind: InboundMessage::NOTICE.into(),
+                moved_to: Some(Box::new(person(Some(NEW), None))),
+                ..world.written(&person(Some(ANNA), None), "changed", 8)
+            },
+        ];
+
+        for index in order {
+            let message = messages[index].clone();
+            report(&world.engine, &world.instance, [message])
+                .await
+                .unwrap();
+        }
+
+        assert!(world.suppresses(NEW).await, "{order:?}");
+        world
+            .receive(&person(Some(NEW), Some("SA.2")), "START", 7)
+            .await;
+        assert!(!world.suppresses(NEW).await, "{order:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn next_owner_of_a_phone_number_lifts_only_their_own_addresses() {
     let world = World::new(per_second(1.0)).await;
     world

@@ -41,7 +41,9 @@ impl OptOuts {
                 next += 1;
                 let (key, is_original) = (request.recipient.opt_out_key(), !request.is_copy);
                 let of_address = links.get(&key).into_iter().flatten();
-                for link in of_address.filter(|link| is_original || link.joins_numbers()) {
+                let takes_copies =
+                    |link: &AddressLink| link.joins_numbers() || link.moved_at.is_some();
+                for link in of_address.filter(|link| is_original || takes_copies(link)) {
                     all.extend(link.carry(&request).filter(|new| seen.insert(new.clone())));
                     if request.wish != Wish::Erase && !new_links.contains(link) {
                         kept.extend(passing.take(link));

@@ -7,10 +7,11 @@ use parking_lot::Mutex;
 use zajil_model::id::{AccountId, MessageId, Shard, Tick};
 use zajil_model::restore::{CarriedOver, RestoreHold};
 use zajil_model::suppression::{OptOutRequest, Wish};
-use zajil_storage::RowWrite;
+use zajil_storage::{Cursor, LoggedEvent, RowWrite, StoreError};
 use zajil_tasks::boxed;
 
 use super::{Engine, tables};
+use crate::feed::events::{AccountEvent, decode};
 use crate::restore::{Part, RestoreError};
 
 impl Engine {
@@ -40,10 +41,35 @@ impl Engine {
                     .carry_deletions(&tables, version, true)
                     .await?;
             }
-            Part::Events(account, events) => self.feed().carry_over(account, events).await?,
+            Part::Events(account, events) => {
+                let events = Box::pin(self.without_outdated_lifts(account, events)).await?;
+                self.feed().carry_over(account, events).await?;
+            }
             Part::End(whole) => Box::pin(self.end_carry_over(hold, whole)).await?,
         }
         Ok(CarriedOver::default())
+    }
+
+    /// Carried events come behind the newer ones of this store. So the lift of an opt-out could follow
+    /// the person's next STOP, and make another system subscribe them again.
+    async fn without_outdated_lifts(
+        &self,
+        account: AccountId,
+        mut events: Vec<LoggedEvent>,
+    ) -> Result<Vec<LoggedEvent>, StoreError> {
+        let opt_outs = self.opt_outs().list().suppressions(account).await?;
+        events.retain(|event| match decode(Cursor::default(), event) {
+            Ok((
+                _,
+                AccountEvent::OptOutLifted {
+                    recipient,
+                    remaining,
+                    ..
+                },
+            )) => opt_outs.consent(&recipient).scope() <= remaining,
+            _ => true,
+        });
+        Ok(events)
     }
 
     async fn end_carry_over(

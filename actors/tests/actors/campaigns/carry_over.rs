@@ -418,6 +418,28 @@ async fn only_unposted_events_are_posted_and_only_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn carried_lift_does_not_follow_a_newer_stop() {
+    let mut site = Site::new().await;
+    SimulatedReceiver::serve(&site.world.engine, 8).refuse("");
+    site.add_webhook(&[EventKind::RecipientOptOutLifted]).await;
+    site.people_write(0..2, "STOP").await;
+    site.back_up().await;
+    seconds(2).await;
+    site.people_write(0..2, "START").await;
+    site.restore().await;
+    let receiver = SimulatedReceiver::serve(&site.world.engine, 8);
+    seconds(2).await;
+    site.people_write(0..1, "STOP").await;
+
+    site.carry_over_and_release().await;
+
+    // Only the second person's, for their phone number and their user id.
+    receiver.wait("opt_out_lifted", 2).await;
+    seconds(30).await;
+    assert_eq!(receiver.posts(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn later_webhook_gets_its_unposted_statuses() {
     let mut site = Site::new().await;
     site.back_up().await;

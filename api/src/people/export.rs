@@ -10,12 +10,14 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use zajil_actors::engine::{ListFilter, ListRequest};
 use zajil_actors::inbound::{self, changes, status_bodies};
+use zajil_contract::causes::Cause;
 use zajil_contract::people::{ExportPerson, PersonExport, PersonRequest, PersonRow};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::RequestKind;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_model::suppression::{OptOutRequest, Wish};
 
 use super::{named_person, shared_callbacks};
@@ -48,10 +50,11 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         exported: Mutex::default(),
     });
     let fields = json!(export.without_messages().await?).to_string();
+    let warnings = export.warnings().await?;
     call.changed(address.masked(), None);
     let text = |text: &str| stream::iter([Ok(Bytes::from(text.to_owned()))]);
     let begin = format!(
-        r#"{{"success":true,"data":{},"inbound":["#,
+        r#"{{"success":true,{warnings}"data":{},"inbound":["#,
         &fields[..fields.len() - 1]
     );
     let recipients = export.addresses.iter().cloned().map(Some).collect();
@@ -80,6 +83,27 @@ struct Export {
 type Step = (Vec<Value>, Option<MessageId>);
 
 impl Export {
+    /// Returns the members `warnings` and `causes` with their commas, or nothing. They come first, so
+    /// that whoever opens the file sees them.
+    async fn warnings(&self) -> Answer<String> {
+        for address in self
+            .addresses
+            .iter()
+            .filter(|address| address.phone().is_some())
+        {
+            let identity = self.api.engine.identity();
+            if let Some((new, since)) = identity.moved_to(self.account, address).await?
+                && new.phone().is_some()
+            {
+                let warning = problem::export_may_mix_people(address, since);
+                let (texts, causes) =
+                    (json!([warning.to_string()]), json!([Cause::from(&warning)]));
+                return Ok(format!(r#""warnings":{texts},"causes":{causes},"#));
+            }
+        }
+        Ok(String::new())
+    }
+
     async fn without_messages(&self) -> Answer<PersonExport> {
         let (engine, mut requests) = (&self.api.engine, Vec::new());
         for address in &self.addresses {

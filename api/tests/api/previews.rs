@@ -198,6 +198,22 @@ async fn person_who_has_moved_is_named_with_their_present_number() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn export_of_a_left_number_warns_of_two_owners() {
+    let server = TestServer::new().await;
+    let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });
+    announce_move(&server, phone(1), phone(7), 50).await;
+
+    for (last, warns) in [(1, true), (2, false)] {
+        let export = server
+            .get(&format!("/people/+96650111000{last}/export"))
+            .await;
+
+        assert_eq!(export.status, 200);
+        assert_eq!(export.has_cause("export_may_mix_people"), warns);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn contact_from_before_a_move_is_refused() {
     let server = TestServer::new().await;
     let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });

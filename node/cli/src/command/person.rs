@@ -113,8 +113,17 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
             output::print_either(&value, &describe(person), json)?;
         }
         PersonAction::Export { person, file } => {
+            let lookup = GetPerson::call(person.address.clone()).country(person.country.clone());
             let call = ExportPerson::call(person.address).country(person.country);
             download(&client, call, file.as_deref(), Readers::Owner).await?;
+            // The export is done, also if the key may not look people up.
+            let found = client.call(lookup).await;
+            if found.is_ok_and(|reply| reply.data.moved_to.is_some()) {
+                output::warning(
+                    "a person has left this phone number, so the export may also have the data of \
+                     its next owner: read its `warnings` before you pass it on",
+                );
+            }
         }
         PersonAction::Erase { person, yes } => {
             let question = format!("Erase {}? This cannot be undone.", person.address);

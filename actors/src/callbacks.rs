@@ -36,6 +36,7 @@ use crate::runtime::context::NodeContext;
 use crate::webhooks::Webhooks;
 use confirmation::Confirmed;
 use dispatch::{FOR_PARSING, Post, Verified};
+use doubted_secrets::DoubtedSecrets;
 use intake::Intakes;
 use large_posts::{LARGE_POST, LargePosts};
 use plain::Changes;
@@ -47,6 +48,7 @@ mod attribution;
 pub(crate) mod confirmation;
 pub mod declarations;
 mod dispatch;
+mod doubted_secrets;
 mod doubtful;
 mod erased;
 mod group;
@@ -125,6 +127,7 @@ pub struct Callbacks {
     periods: Arc<KnownPeriods>,
     earlier_ids: Arc<EarlierIds>,
     searches: Arc<Semaphore>,
+    pub(crate) doubted_secrets: Arc<DoubtedSecrets>,
 }
 
 impl Callbacks {
@@ -163,6 +166,7 @@ impl Callbacks {
             periods: Arc::default(),
             earlier_ids: Arc::default(),
             searches: Arc::new(Semaphore::new(declarations::MAX_SEARCHES)),
+            doubted_secrets: Arc::new(DoubtedSecrets::new()),
         }
     }
 
@@ -295,9 +299,12 @@ impl Callbacks {
                 .await
                 .map_err(|error| self.not_stored(&error))?;
         }
-        let has_old_secrets = dispatched.has_old_secrets;
+        let has_old_secrets = !dispatched.old_secrets.is_empty();
         if has_old_secrets {
             self.on_refused(&app);
+        }
+        for (account, instance) in &dispatched.old_secrets {
+            self.doubted_secrets.add(*account, *instance, arrived);
         }
         // A large body need not take memory while its events are stored.
         drop(signed);

@@ -126,6 +126,21 @@ impl Setups {
         Ok(checks)
     }
 
+    /// Checks each number whose callbacks are refused for its secret, so that it gets a warning.
+    pub(crate) fn check_doubted_secrets(&self) {
+        let setups = self.clone();
+        self.node.duties.spawn(async move {
+            loop {
+                let (account, id) = setups.callbacks.doubted_secrets.next().await;
+                if let Ok(Some(instance)) = setups.directory.instance_of(account, id).await
+                    && let Err(error) = setups.check(&instance).await
+                {
+                    tracing::warn!(instance = %id, %error, "cannot check the secret of a number");
+                }
+            }
+        });
+    }
+
     /// A confirmed id stays with its instance for a week, even if somebody else enters it by mistake.
     async fn confirm_id_to_leave(
         &self,

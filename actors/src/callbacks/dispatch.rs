@@ -68,8 +68,8 @@ pub(super) struct Dispatched {
     pub(super) statements: ByInstance<(Timestamp, TransportEvent)>,
     /// Number of events for phone numbers that no instance has.
     pub(super) unknown: usize,
-    /// Whether there are events for instances that still have an old secret.
-    pub(super) has_old_secrets: bool,
+    /// Instances for which there are events, but which still have an old secret.
+    pub(super) old_secrets: BTreeSet<InstanceKey>,
     /// Whether events were left out, because the version of a node or the access of an instance
     /// could not be checked. The other events are stored now, and the channel has to repeat the
     /// post.
@@ -199,8 +199,12 @@ impl Verified {
         let is_known = self.has_signed(addressed);
         // The channel has to repeat the events until their instance has the new secret, whichever
         // account has saved it first. An instance without a secret expects no events.
-        if !is_known && addressed.iter().any(|route| route.signer != signer_id("")) {
-            dispatched.has_old_secrets = true;
+        let expecting = addressed
+            .iter()
+            .filter(|route| route.signer != signer_id(""));
+        if !is_known && expecting.clone().next().is_some() {
+            let keys = expecting.map(|route| (route.account, route.instance));
+            dispatched.old_secrets.extend(keys);
         } else if !is_known {
             dispatched.unknown += notice.events.len();
         }
@@ -272,7 +276,7 @@ mod tests {
                 stated_at: None,
             };
             let dispatched = verified.dispatch(&[notice]);
-            (dispatched.events.len(), dispatched.has_old_secrets)
+            (dispatched.events.len(), !dispatched.old_secrets.is_empty())
         };
 
         assert_eq!(dispatch("1"), (1, false));

@@ -143,6 +143,17 @@ impl Features {
             node: node.clone(),
             media: media.clone(),
         };
+        let setups = Setups {
+            node: node.clone(),
+            directory: directory.clone(),
+            instances: instances.clone(),
+            management: channel_management.clone(),
+            templates: channel_templates.clone(),
+            callbacks: callbacks.clone(),
+            daily_limits: daily_limits.clone(),
+            turns: Arc::default(),
+        };
+        setups.check_doubted_secrets();
         callbacks.store_reports(reported);
         callbacks.store_received(received);
         instances.start();
@@ -163,16 +174,7 @@ impl Features {
                 instances: instances.clone(),
                 opt_outs: opt_outs.clone(),
             },
-            setups: Setups {
-                node: node.clone(),
-                directory: directory.clone(),
-                instances: instances.clone(),
-                management: channel_management.clone(),
-                templates: channel_templates.clone(),
-                callbacks: callbacks.clone(),
-                daily_limits: daily_limits.clone(),
-                turns: Arc::default(),
-            },
+            setups,
             replies: Replies::new(node.clone(), directory.clone(), opt_outs.clone()),
             people: People {
                 erasures: Arc::new(Driver::new::<People>(&node.duties)),

@@ -99,6 +99,44 @@ async fn many_numbers_of_another_account_take_no_callbacks_and_no_limit() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn refused_callback_warns_the_number_with_the_old_secret() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    other_account(&scenario, [phone_number_id(1)].into_iter()).await;
+    let (account, path) = (
+        scenario.account.id,
+        format!("/instances/{}", scenario.instance),
+    );
+    // Meta cannot be asked about this secret, so the number has no warning yet.
+    let script = async |script: Value| {
+        scenario
+            .cloud_api
+            .command(Method::PUT, "script", &script)
+            .await
+    };
+    script(json!({ "outage": "all" })).await;
+    let secrets = json!({ "secrets": { "app_secret": "outdated" } });
+    let changed = scenario
+        .operator
+        .dashboard(account, Method::PATCH, &path, Some(secrets));
+    changed.await.expect_status(200);
+    script(json!({})).await;
+    let warning = async || scenario.customer.get(&path).await.data()["warnings"][0]["kind"].clone();
+    assert_eq!(warning().await, Value::Null);
+
+    let hello = json!({ "id": "wamid.hello", "from": &phone_number(1)[1..],
+        "type": "text", "text": { "body": "Hello" } });
+    let value =
+        json!({ "metadata": { "phone_number_id": phone_number_id(0) }, "messages": [hello] });
+    let changes = json!([{ "field": "messages", "value": value }]);
+    let body = json!({ "entry": [{ "id": WABA_ID, "changes": changes }] }).to_string();
+    let refused = post_signed_webhook(&scenario.node, &phone_number_id(1), &body).await;
+
+    assert_eq!(refused.status, 503);
+    eventually(seconds(20), json!("callbacks_missing"), warning).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn stop_waits_for_the_account_that_still_has_the_old_secret() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let (operator, number) = (&scenario.operator, phone_number_id(1));

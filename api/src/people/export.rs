@@ -92,9 +92,7 @@ impl Export {
             .filter(|address| address.phone().is_some())
         {
             let identity = self.api.engine.identity();
-            if let Some((new, since)) = identity.moved_to(self.account, address).await?
-                && new.phone().is_some()
-            {
+            if let Some((_, since)) = identity.moved_to(self.account, address).await? {
                 let warning = problem::export_may_mix_people(address, since);
                 let (texts, causes) =
                     (json!([warning.to_string()]), json!([Cause::from(&warning)]));

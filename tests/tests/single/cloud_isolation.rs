@@ -120,7 +120,8 @@ async fn refused_callback_warns_the_number_with_the_old_secret() -> Result<()> {
         .dashboard(account, Method::PATCH, &path, Some(secrets));
     changed.await.expect_status(200);
     script(json!({})).await;
-    let warning = async || scenario.customer.get(&path).await.data()["warnings"][0]["kind"].clone();
+    let warning =
+        async || scenario.customer.must_get("/instances").await[0]["warning_kinds"][0].clone();
     assert_eq!(warning().await, Value::Null);
 
     let hello = json!({ "id": "wamid.hello", "from": &phone_number(1)[1..],

@@ -38,7 +38,13 @@ fn collect(parents: &[&str], name: &str, value: &Value, answers: &mut Vec<(Strin
         return;
     }
     let mut path = parents.to_vec();
-    if value.is_object() || !is_among(name, &HOLDERS) {
+    let is_nested = value.is_object() || value.is_array();
+    let singular = name
+        .strip_suffix('s')
+        .filter(|name| is_nested && is_consent(name));
+    let name = singular.unwrap_or(name);
+    let holders: &[&str] = if is_nested { &["channels"] } else { &HOLDERS };
+    if !is_among(name, holders) {
         path.push(name);
     }
     match value {
@@ -51,9 +57,8 @@ fn collect(parents: &[&str], name: &str, value: &Value, answers: &mut Vec<(Strin
         Value::Bool(_) | Value::Number(_) => answers.extend(answer(&path, &value.to_string())),
         Value::Null => answers.extend(answer(&path, "")),
         Value::Array(items) => {
-            let singular = name.strip_suffix('s').filter(|name| is_consent(name));
             for item in items {
-                if let Some(name) = name_of_item(singular.unwrap_or(name), item) {
+                if let Some(name) = name_of_item(name, item) {
                     collect(parents, &name, item, answers);
                 }
             }

@@ -254,6 +254,7 @@ async fn nested_no_counts_unless_it_is_about_something_else() {
             { "type": "marketing", "channel": "email", "granted": false },
         ] }),
         json!({ "plans": [{ "subscribed": false }] }),
+        json!({ "consents": { "channels": { "whatsapp": false } } }),
     ];
     let lines = (1..).zip(rows).map(|(person, mut row)| {
         row["recipient"] = json!(number(person));
@@ -271,7 +272,7 @@ async fn nested_no_counts_unless_it_is_about_something_else() {
     .await;
 
     assert_eq!(reached(&server, id).await, [4, 5, 10, 11, 12]);
-    assert_eq!(declined(&server, id).await, [1, 2, 3, 8, 9]);
+    assert_eq!(declined(&server, id).await, [1, 2, 3, 8, 9, 13]);
 }
 
 #[tokio::test(start_paused = true)]

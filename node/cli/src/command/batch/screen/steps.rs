@@ -23,7 +23,7 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
     }
     let others = [
         complete(batch),
-        start(batch),
+        start(detail),
         later(detail),
         note.or_else(|| attempts(detail)),
     ];
@@ -88,8 +88,9 @@ fn options(audience: &Exclusion) -> String {
     options
 }
 
-fn start(batch: &BatchSummary) -> Option<String> {
-    let is_paused_by_hand = batch
+fn start(detail: &BatchDetail) -> Option<String> {
+    let batch = &detail.batch;
+    let is_paused_by_hand = detail
         .pause
         .as_ref()
         .is_some_and(|pause| pause.by == PausedBy::Client);

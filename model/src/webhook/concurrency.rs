@@ -22,7 +22,8 @@ pub const DEFAULT_MAX_IN_FLIGHT: usize = 512;
 /// this limit is the usual one.
 const LOW_LOAD: usize = 8;
 
-/// Minimum number of posts in a round. The mean time of fewer would vary too much.
+/// Minimum number of posts in a round from [`LOW_LOAD`] on. The mean time of fewer would vary too
+/// much.
 const MIN_ROUND: usize = 20;
 
 /// A mean response time is flat up to this multiple of the usual one, plus [`NOISE`].
@@ -96,7 +97,9 @@ impl Concurrency {
         let (count, time) = &mut self.round.posts[usize::from(is_refused)];
         (*count, *time) = (*count + 1, *time + took);
         let [(accepted, _), (refused, _)] = self.round.posts;
-        if (accepted + refused) as usize >= self.limit.max(MIN_ROUND) {
+        // Any receiver bears a low load, so a slow one need not wait for many posts to get there.
+        let min_posts = if self.limit < LOW_LOAD { 0 } else { MIN_ROUND };
+        if (accepted + refused) as usize >= self.limit.max(min_posts) {
             self.end_round(accepted, refused);
         }
     }
@@ -194,6 +197,18 @@ mod tests {
         let limits = run(&mut Concurrency::new(20), 8, |_, _| (true, 100));
 
         assert_eq!(limits, [4, 8, 10, 12, 15, 18, 20, 20]);
+    }
+
+    #[test]
+    fn slow_receiver_gets_a_low_load_after_six_posts() {
+        let mut concurrency = Concurrency::new(500);
+
+        for _ in 0..6 {
+            let round = concurrency.on_start(true, Duration::ZERO);
+            concurrency.on_response(round, ReceiverResponse::Delivered, Duration::from_secs(2));
+        }
+
+        assert_eq!(concurrency.limit(), LOW_LOAD);
     }
 
     #[test]

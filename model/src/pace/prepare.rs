@@ -67,16 +67,18 @@ impl PrepareLead {
         self.max
     }
 
-    /// Returns for how long after its preparation a message lets those of higher lanes pass. The
-    /// limit keeps the share of the lower lanes in a flood of urgent messages.
+    /// Returns how many messages of higher lanes may pass a prepared message. The limit keeps the
+    /// share of the lower lanes in a flood of urgent messages. It is a count and not a time, so that
+    /// a login code also passes the rows that have waited through a pause.
     ///
-    /// Nothing passes on an instance that is too slow to prepare two messages at once. The passed
-    /// message would stay prepared for a whole interval, in which a crash makes it `unknown`.
-    pub fn passing_reach(self, rate_per_second: f64) -> Duration {
+    /// Nothing passes the only prepared message of an instance that is too slow to prepare two at
+    /// once. That message would stay prepared for a whole interval, in which a crash makes it
+    /// `unknown`. Such an instance has several prepared messages only after its rate has dropped.
+    pub fn max_passes(self, rate_per_second: f64, prepared: usize) -> usize {
         if rate_per_second * self.max.as_secs_f64() < 1.0 {
-            return Duration::ZERO;
+            return if prepared > 1 { prepared } else { 0 };
         }
-        self.max + MAX_PREPARE_LEAD
+        (rate_per_second * (self.max + MAX_PREPARE_LEAD).as_secs_f64()).round() as usize
     }
 
     /// Returns the lead times of claims, for a store that takes `lag` longer to store a claim than
@@ -207,9 +209,10 @@ mod tests {
 
     #[test]
     fn nothing_passes_on_a_slow_instance() {
-        assert_eq!(PLAIN.passing_reach(9.0), ms(0));
-        assert_eq!(PLAIN.passing_reach(80.0), ms(200));
-        assert_eq!(PrepareLead::of_claims(ms(200)).passing_reach(9.0), ms(600));
+        assert_eq!(PLAIN.max_passes(9.0, 1), 0);
+        assert_eq!(PLAIN.max_passes(9.0, 6), 6, "its rate has dropped");
+        assert_eq!(PLAIN.max_passes(80.0, 1), 16);
+        assert_eq!(PrepareLead::of_claims(ms(200)).max_passes(9.0, 1), 5);
     }
 
     #[test]

@@ -48,6 +48,8 @@ pub(super) struct PreparedMessage {
     pub(super) attempt: u8,
     /// When it was counted towards the daily cap.
     pub(super) counted_at: Timestamp,
+    /// How many messages of higher lanes were put ahead of it.
+    pub(super) times_passed: usize,
 }
 
 impl PreparedMessage {
@@ -233,9 +235,14 @@ impl Outbox {
 
     /// Returns how long the pacing delays the next message of a lane that is not prepared yet.
     fn next_turn(&self, lane: Lane, mono: Mono, claims: &OpenClaims) -> Duration {
-        let passes = !claims.lead().passing_reach(self.rate()).is_zero();
+        let passes = self.max_passes(claims) > 0;
         let ahead = self.waiting(if passes { lane } else { self.lowest_lane() });
         next_unprepared_in(self.pace.ready_at(mono).since(mono), ahead, self.rate())
+    }
+
+    fn max_passes(&self, claims: &OpenClaims) -> usize {
+        let prepared = self.prepared.counts().down_to(Lane::Bulk);
+        claims.lead().max_passes(self.rate(), prepared)
     }
 
     /// Whether a message could be sent now if its attempt were durable.
@@ -337,8 +344,7 @@ impl Outbox {
 
     /// Adds a message whose attempt is durable.
     pub(super) fn add(&mut self, prepared: PreparedMessage, claims: &OpenClaims) {
-        let reach = claims.lead().passing_reach(self.rate());
-        self.prepared.add(prepared, reach);
+        self.prepared.add(prepared, self.max_passes(claims));
     }
 
     /// Returns the next message to submit now, if there is one.

@@ -177,6 +177,7 @@ impl InstanceState {
             ready,
             attempt,
             counted_at: now,
+            times_passed: 0,
         })
     }
 

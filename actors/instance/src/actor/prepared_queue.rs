@@ -1,7 +1,6 @@
 //! The prepared messages of an instance, in the order in which they are submitted.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use zajil_model::message::Lane;
 use zajil_model::send_window::KEPT_CAPACITY;
@@ -46,14 +45,18 @@ impl PreparedQueue {
         self.expires_at
     }
 
-    /// Adds a message ahead of the messages of lower lanes, except those that have been prepared
-    /// for `reach` or longer.
-    pub(super) fn add(&mut self, message: PreparedMessage, reach: Duration) {
-        let is_passed = |other: &&PreparedMessage| {
-            other.lane() > message.lane() && message.counted_at.since(other.counted_at) < reach
-        };
-        let passed = self.messages.iter().rev().take_while(is_passed).count();
-        self.insert(self.messages.len() - passed, message);
+    /// Adds a message ahead of the messages of lower lanes, except those that have been passed
+    /// `max_passes` times.
+    pub(super) fn add(&mut self, message: PreparedMessage, max_passes: usize) {
+        let mut index = self.messages.len();
+        for other in self.messages.iter_mut().rev() {
+            if other.lane() <= message.lane() || other.times_passed >= max_passes {
+                break;
+            }
+            other.times_passed += 1;
+            index -= 1;
+        }
+        self.insert(index, message);
     }
 
     pub(super) fn put_first(&mut self, message: PreparedMessage) {

@@ -72,3 +72,18 @@ async fn campaign_keeps_its_share_in_a_flood_of_codes() {
     assert!(texts.len().abs_diff(500) <= 1, "{}", texts.len());
     assert!(rows.abs_diff(50) <= 2, "{rows}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn code_is_the_first_message_after_a_throttle() {
+    let world = with_campaign().await;
+    let throttled = json!({ "class": "throttled", "wait_ms": 3_000, "probability": 1 });
+    let script = json!({ "idempotent": false, "refusals": [throttled] });
+    world.whatsapp.set_script(script);
+    seconds(1).await;
+    world.whatsapp.set_script(json!({ "idempotent": false }));
+    let before = world.whatsapp.frames().len();
+
+    world.time_to_send(Lane::High, 0).await;
+
+    assert_eq!(world.whatsapp.texts()[before], "single");
+}

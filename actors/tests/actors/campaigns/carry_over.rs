@@ -422,8 +422,8 @@ async fn carried_lift_does_not_follow_a_newer_stop() {
     let mut site = Site::new().await;
     SimulatedReceiver::serve(&site.world.engine, 8).refuse("");
     site.add_webhook(&[EventKind::RecipientOptOutLifted]).await;
-    site.people_write(0..2, "STOP").await;
     site.back_up().await;
+    site.people_write(0..2, "STOP").await;
     seconds(2).await;
     site.people_write(0..2, "START").await;
     site.restore().await;

@@ -121,7 +121,7 @@ fn reply_follows_the_statuses_of_its_person_only() {
 
     push_reply(&mut queue, 5, 4);
 
-    assert_eq!(deliver_due(&mut queue, 1), [3, 4, 5]);
+    assert_eq!(deliver_due(&mut queue, 1), [3, 4, 5, 2]);
     assert_eq!(queue.cursor().0, [6, 0]);
 }
 

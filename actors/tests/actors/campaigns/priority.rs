@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use zajil_model::message::Lane;
 
@@ -28,9 +28,10 @@ impl World {
     }
 }
 
-async fn with_campaign() -> World {
+async fn with_campaign(refusals: Value) -> World {
     let world = World::new(per_second(100.0)).await;
-    world.whatsapp.set_script(json!({ "idempotent": false }));
+    let script = json!({ "idempotent": false, "refusals": refusals });
+    world.whatsapp.set_script(script);
     let new = new_batch(std::slice::from_ref(&world.instance));
     world.start_batch(new, 1_000).await;
     seconds(1).await;
@@ -39,7 +40,7 @@ async fn with_campaign() -> World {
 
 #[tokio::test(start_paused = true)]
 async fn single_message_passes_prepared_rows_within_the_rate() {
-    let world = with_campaign().await;
+    let world = with_campaign(json!([])).await;
     let (began, before) = (Instant::now(), world.whatsapp.frames().len());
 
     for (n, lane) in [Lane::High, Lane::Normal]
@@ -59,7 +60,7 @@ async fn single_message_passes_prepared_rows_within_the_rate() {
 
 #[tokio::test(start_paused = true)]
 async fn campaign_keeps_its_share_in_a_flood_of_codes() {
-    let world = with_campaign().await;
+    let world = with_campaign(json!([])).await;
     let codes = (0..800).map(|n| text(&format!("+96655{n:07}"), "code"));
     world.try_send(Lane::High, codes.collect()).await.unwrap();
     seconds(1).await;
@@ -75,15 +76,12 @@ async fn campaign_keeps_its_share_in_a_flood_of_codes() {
 
 #[tokio::test(start_paused = true)]
 async fn code_is_the_first_message_after_a_throttle() {
-    let world = with_campaign().await;
-    let throttled = json!({ "class": "throttled", "wait_ms": 3_000, "probability": 1 });
-    let script = json!({ "idempotent": false, "refusals": [throttled] });
-    world.whatsapp.set_script(script);
-    seconds(1).await;
-    world.whatsapp.set_script(json!({ "idempotent": false }));
+    let throttled = json!({ "class": "throttled", "wait_ms": 3_000, "every": 50 });
+    let world = with_campaign(json!([throttled])).await;
     let before = world.whatsapp.frames().len();
 
-    world.time_to_send(Lane::High, 0).await;
+    let waited = world.time_to_send(Lane::High, 0).await;
 
+    assert!(waited.as_secs() >= 2, "the number is throttled");
     assert_eq!(world.whatsapp.texts()[before], "single");
 }

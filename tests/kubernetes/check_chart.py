@@ -74,9 +74,7 @@ class Chart(unittest.TestCase):
         shutil.copy(CHART / "Chart.yaml", chart)
         options |= {"prometheusRule": {}, "dashboards": {}}
         for values in ({}, CLUSTER, CLUSTER | {"maintenance": True}, options):
-            # The only default that has changed.
-            released = render(values | {"callbacksWithoutDatabase": True}, chart)
-            self.assertEqual(render(values), released)
+            self.assertEqual(render(values), render(values, chart))
 
     def test_ingress_can_publish_only_the_callbacks(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com", "callbacksOnly": True}

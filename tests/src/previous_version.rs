@@ -9,9 +9,9 @@ use tokio::sync::Mutex;
 use crate::program;
 use crate::test_run::setting;
 
-pub const VERSION: &str = "0.5";
+pub const VERSION: &str = "0.6";
 
-const COMMIT: &str = "ab6d7ba";
+const COMMIT: &str = "edc2745";
 
 /// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {

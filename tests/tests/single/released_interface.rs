@@ -29,6 +29,9 @@ const BEFORE_0_4: [&str; 3] = ["0.1", "0.2", "0.3"];
 /// The versions for which [`WORDS_AFTER_0_4`] and the body of a start are excused.
 const BEFORE_0_5: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
+/// The versions for which [`WORDS_AFTER_0_5`] are excused.
+const BEFORE_0_6: [&str; 5] = ["0.1", "0.2", "0.3", "0.4", "0.5"];
+
 /// Differences from 0.1 that break no client. The change feed has new types of entries, which can
 /// lack these fields. But it returns these types only on request.
 const INTENDED_CHANGES: [&str; 2] = [
@@ -263,7 +266,7 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
-    let mut new_words = WORDS_AFTER_0_5.to_vec();
+    let mut new_words = Vec::new();
     if BEFORE_0_4.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
         new_words.extend(NEW_WORDS);
@@ -273,6 +276,9 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
         // The body is optional, and one without `max_people` is ignored as before.
         let new_body = "/start body: absent → application/json BatchStart";
         changes.retain(|change| !change.ends_with(new_body));
+    }
+    if BEFORE_0_6.contains(&version) {
+        new_words.extend(WORDS_AFTER_0_5);
     }
     changes.retain(|change| !adds_only(&new_words, change));
     // The quick build has no linked phones, so only the full build checks their metrics.

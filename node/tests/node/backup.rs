@@ -24,7 +24,11 @@ fn assert_refused(folder: &Path, file: &str, code: i32, reason: &str) {
 #[test]
 fn files_of_every_release_are_verified_without_a_node() {
     let folder = tempfile::tempdir().unwrap();
-    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.5/linked_phone"] {
+    let phones = ["0.5/linked_phone", "0.6/linked_phone"];
+    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"]
+        .into_iter()
+        .chain(phones)
+    {
         for kind in ["backup", "export"] {
             let file = released(&format!("{version}/{kind}"));
 

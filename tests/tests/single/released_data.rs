@@ -157,3 +157,21 @@ async fn daily_limit_counts_the_block_of_0_5() -> Result<()> {
     let data = StoredData::with_blocks("0.5", &Program::UnderTest)?;
     data.import().await?.check().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_0_6_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.6", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_6_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.6", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn daily_limit_counts_the_block_of_0_6() -> Result<()> {
+    let data = StoredData::with_blocks("0.6", &Program::UnderTest)?;
+    data.import().await?.check().await
+}

@@ -146,7 +146,7 @@ impl Engine {
         &self.0.node.ownership
     }
 
-    /// Whether all nodes read the newest stored format.
+    /// Whether all nodes read the newest stored format, so that none runs the previous version.
     #[zajil_tasks::boxed]
     pub async fn is_upgraded(&self) -> bool {
         self.0.node.is_upgraded().await

@@ -154,7 +154,7 @@ async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
 async fn create_contact(call: &Call<CreateContact>) -> Answer<Reply<Contact>> {
     let country = default_country(call).await?;
     let (mut body, mut report) = call.body_and_report()?;
-    let columns = columns::check(call, body.columns.take()).await?;
+    let columns = columns::check(body.columns.take())?;
     let new = check_new_contact(body, columns, country, &mut report);
     call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
@@ -185,7 +185,7 @@ async fn change(
 ) -> Answer<Contact> {
     let country = default_country(call).await?;
 
-    let columns = columns::check(call, body.columns.take()).await?;
+    let columns = columns::check(body.columns.take())?;
     let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
     if let Some(group) = change.group_id {

@@ -81,7 +81,7 @@ impl WarningKind {
     }
 
     /// Whether Zajil finds this itself, in the setup of a number. Such a warning is shown until its
-    /// cause is fixed. Nodes of 0.5 cannot read it.
+    /// cause is fixed.
     pub const fn is_about_setup(self) -> bool {
         matches!(self, Self::TokenEnds | Self::CallbacksMissing)
     }

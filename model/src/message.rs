@@ -204,11 +204,11 @@ pub struct Message {
     pub copy_of: Option<MessageId>,
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
     pub extra_fields: Option<Box<ExtraFields>>,
-    /// Never set in the rows of a batch. Version 0.5 ignores it.
+    /// Never set in the rows of a batch.
     #[serde(rename = "otp", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_login_code: bool,
     /// In an answer: the newest inbound message that its author had seen. Later ones still wait for
-    /// an answer. Version 0.5 ignores it.
+    /// an answer.
     #[serde(rename = "seen", default, skip_serializing_if = "Option::is_none")]
     pub last_seen: Option<MessageId>,
 }

@@ -35,8 +35,8 @@ pub struct Move {
     pub to: NodeId,
 }
 
-/// Returns how high a group ranks a node, by a fixed hash of both. For a single, the hash is that
-/// of version 0.5, so that both versions plan the same moves.
+/// Returns how high a group ranks a node, by a fixed hash of both. All versions need the same hash,
+/// so that they plan the same moves.
 pub fn rank(group: ShardGroup, node: NodeId) -> u64 {
     mix(mix(node.0) ^ u64::from(group.first().number()))
 }

@@ -1,7 +1,7 @@
 //! Shard groups: sixteen neighbouring shards that have one owner, epoch, log and flush.
 //!
-//! Version 0.5 owns each shard separately. While such nodes may run, each shard is therefore a
-//! group of its own, called a *single*. Afterwards, the singles are merged into whole groups.
+//! Versions up to 0.5 have stored each shard separately. In their data, each shard is therefore a
+//! group of its own, called a *single*, until the singles are merged into whole groups.
 
 use std::fmt;
 

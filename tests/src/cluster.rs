@@ -341,27 +341,6 @@ impl Cluster {
         sum
     }
 
-    /// Returns how many shards a node knows as singles. For version 0.5, these are all shards.
-    pub async fn singles(&self, number: u8) -> u64 {
-        let singles = self.node(number).metric("zajil_shards_ungrouped").await;
-        singles.map_or(SHARDS, |singles| singles as u64)
-    }
-
-    /// Waits until all shards are merged into whole groups, and have an owner.
-    ///
-    /// # Panics
-    /// There was no progress for `timeout`.
-    pub async fn await_merged(&self, timeout: Duration) {
-        for number in self.running() {
-            await_with_progress("all merged", timeout, async || {
-                let singles = self.singles(number).await;
-                if singles == 0 { Ok(()) } else { Err(singles) }
-            })
-            .await;
-        }
-        self.await_owned(timeout).await;
-    }
-
     /// Waits until all running nodes own equally many groups, and none is moving.
     ///
     /// # Panics
@@ -369,8 +348,7 @@ impl Cluster {
     pub async fn await_balanced(&self, timeout: Duration) {
         let nodes = self.running().len() as u64;
         await_with_progress("balanced", timeout, async || {
-            let is_merged = self.singles(self.running()[0]).await == 0;
-            let size = u64::from(if is_merged { GROUP_SHARDS } else { 1 });
+            let size = u64::from(GROUP_SHARDS);
             let groups = SHARDS / size;
             let share = groups / nodes * size..=groups.div_ceil(nodes) * size;
             let owned = self.owned_shards().await;

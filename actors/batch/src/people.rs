@@ -146,7 +146,7 @@ impl Batches {
             draft.senders.retain(|sender| !deleted.contains(sender));
             let mut pages = self.row_pages(&draft, Some(Status::Cancelled));
             while let Some(mut rows) = pages.next().await? {
-                // A node of 0.5 has also cancelled all other rows, when the draft ended.
+                // Version 0.5 has also cancelled all other rows, when the draft ended.
                 rows.retain(|row| {
                     draft.life.ended_at.is_none() || row.state.ended_at <= draft.life.ended_at
                 });

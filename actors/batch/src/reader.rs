@@ -52,9 +52,7 @@ impl StoredBatches for BatchReader {
     fn check_again(&self, account: AccountId, id: BatchId, seen: Timestamp) {
         let (node, batches) = (Arc::clone(&self.node), self.batches());
         let ask = async move {
-            if let Ok(batches) = batches
-                && node.is_upgraded().await
-            {
+            if let Ok(batches) = batches {
                 let request = CheckAgain { account, id, seen };
                 // Ignore an error: the instance asks again.
                 node.shard_router

@@ -169,8 +169,7 @@ pub struct BatchRecord {
     /// Time of the automatic start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_at: Option<Timestamp>,
-    /// A start time that has passed while the batch was incomplete. If version 0.5 drops it, the
-    /// event is only repeated.
+    /// A start time that has passed while the batch was incomplete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_start: Option<Timestamp>,
     /// Target completion time. Only warnings depend on it.

@@ -45,9 +45,8 @@ impl Instances {
     pub async fn report(
         &self,
         instance: &Arc<Instance>,
-        mut events: Vec<TransportEvent>,
+        events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
-        self.drop_costs_during_upgrade(&mut events).await;
         self.await_repeated_response(&events).await;
         let plain = plain_statuses(&events);
         let is_stored = match plain.and_then(|plain| self.add_statuses(instance.id, &plain, None)) {
@@ -83,21 +82,6 @@ impl Instances {
             );
             // Without a confirmation, the actor stores the status.
             Box::pin(over).await.unwrap_or_default();
-        }
-    }
-
-    /// A node of 0.5 cannot read a reported amount. While one may be left, only the charge is stored.
-    async fn drop_costs_during_upgrade(&self, events: &mut [TransportEvent]) {
-        let has_cost =
-            |event: &TransportEvent| matches!(event, TransportEvent::Billed { cost: Some(_), .. });
-        if !events.iter().any(has_cost) || Box::pin(self.node.is_upgraded()).await {
-            return;
-        }
-        tracing::debug!("reported amounts are not stored until all nodes are upgraded");
-        for event in events {
-            if let TransportEvent::Billed { cost, .. } = event {
-                *cost = None;
-            }
         }
     }
 

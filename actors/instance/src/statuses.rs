@@ -67,10 +67,6 @@ impl Instances {
         if !self.may_bypass_actor(&guard, &watch, has_news) {
             return None;
         }
-        // A node of 0.5 cannot read an amount. The general path finds out whether one is left.
-        if statuses.iter().any(|status| status.cost.is_some()) && !self.node.was_found_upgraded() {
-            return None;
-        }
         let confirmed_id = |status: &PlainStatus| self.confirmed_id(status, shard);
         // The usual callback has one status, which needs no list.
         let (one, many);

@@ -58,8 +58,7 @@ owner_request!(
         shard: Shard,
         /// Each copy with its original.
         copies: Vec<(MessageId, MessageId)>,
-        /// One for each copy. A node of 0.5 sends none.
-        #[serde(default)]
+        /// One for each copy.
         tolerances: Vec<Tolerance>,
     }
 
@@ -138,11 +137,11 @@ impl Holders {
             .collect();
         let (mut changed, mut results) = (RowGroup::default(), Vec::new());
         for request in group {
-            let (mut denied, mut tolerances) = (Vec::new(), request.tolerances.into_iter());
-            for (copy, original) in request.copies {
+            let mut denied = Vec::new();
+            let copies = request.copies.into_iter().zip(request.tolerances);
+            for ((copy, original), tolerance) in copies {
                 let held = holders.entry(original).or_default();
                 let is_new = !held.0.contains(&copy);
-                let tolerance = tolerances.next().unwrap_or_default();
                 if !hold_row(copy, original, tolerance, &mut held.0, |id| {
                     states.get(&id).copied()
                 }) {

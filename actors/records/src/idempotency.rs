@@ -58,15 +58,6 @@ pub struct Scope<'a> {
     pub key: &'a str,
 }
 
-/// Callers share their keys only if they are limited to the same instances.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Sharing<'a> {
-    /// In ascending order. Empty if the caller may use all.
-    pub instances: &'a [InstanceId],
-    /// Whether all nodes look for a response under these instances. Version 0.5 does not.
-    pub is_upgraded: bool,
-}
-
 #[derive(Debug)]
 pub enum IdempotencyStatus {
     /// First request with this key: execute it, and report the result to the ticket.
@@ -157,25 +148,23 @@ impl Idempotency {
         scope: Scope<'_>,
         body: &[u8],
     ) -> Result<IdempotencyStatus, IdempotencyError> {
-        self.begin_for(Sharing::default(), scope, body).await
+        self.begin_for(&[], scope, body).await
     }
 
     /// Starts a request. Waits up to 2 s for a running duplicate.
+    ///
+    /// Callers share their keys only if they are limited to the same `instances`. These are in
+    /// ascending order, and empty if the caller may use all.
     ///
     /// # Errors
     /// `Overloaded` if too many requests are running, `Owner` if the owner of the key is silent.
     pub async fn begin_for(
         &self,
-        sharing: Sharing<'_>,
+        instances: &[InstanceId],
         scope: Scope<'_>,
         body: &[u8],
     ) -> Result<IdempotencyStatus, IdempotencyError> {
-        let (shared, own) = (key_hash(scope, &[]), key_hash(scope, sharing.instances));
-        let (key, other) = if sharing.is_upgraded {
-            (own, shared)
-        } else {
-            (shared, own)
-        };
+        let (shared, key) = (key_hash(scope, &[]), key_hash(scope, instances));
         let body = Sha256::digest(body).into();
         let locked = tokio::time::timeout(DUPLICATE_WAIT, self.lock_key(key, body)).await;
         let lock_result = match locked {
@@ -191,12 +180,12 @@ impl Idempotency {
         if let Some((status, _)) = self.check_stored(&responses, body).await? {
             return Ok(status);
         }
-        // The first request may have come on the other side of the upgrade. Only its body shows
-        // whether it was this caller's.
-        if other != key
-            && let Some((status, is_separate)) =
-                self.check_stored(&self.read(other).await?, body).await?
-            && (other == own || !(is_separate || matches!(status, IdempotencyStatus::Mismatch)))
+        // Version 0.5 has stored all responses under the shared key. Only the body of the request
+        // shows whether such a response was this caller's.
+        if shared != key
+            && let Some((status, false)) =
+                self.check_stored(&self.read(shared).await?, body).await?
+            && !matches!(status, IdempotencyStatus::Mismatch)
         {
             return Ok(status);
         }
@@ -205,7 +194,6 @@ impl Idempotency {
             body,
             before: responses.into_iter().next(),
             promised: false,
-            is_separate: sharing.is_upgraded,
         }))
     }
 

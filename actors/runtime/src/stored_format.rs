@@ -18,7 +18,7 @@ use super::shard_router::owner_request;
 use crate::rows::{Kept, Personal, TypedTable, read_all};
 
 /// Number of the newest stored format that this version reads.
-const NEWEST_FORMAT: u32 = 6;
+const NEWEST_FORMAT: u32 = 7;
 
 /// A node that needs longer is asked again at the next check.
 const TIMEOUT: Duration = Duration::from_millis(500);
@@ -30,11 +30,11 @@ const ABSENT_FOR_GOOD: Duration = Duration::from_secs(3_600);
 /// Says that [`UpgradeCheck`] has passed, so that a node which fails later does not delay it again.
 pub const UPGRADED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
-    "mark of the upgrade from 0.5",
+    "mark of the upgrade from 0.6",
     Kept::Forever("one row says that a step was done"),
     Personal::No,
 )
-.prefixed("format_6");
+.prefixed("format_7");
 
 owner_request!(
     /// Asks a node for the newest stored format that it reads.
@@ -72,12 +72,8 @@ impl NodeContext {
             let node = Arc::clone(self);
             async move { Ok(check(&node).await == Ok(true)) }
         };
-        self.was_found_upgraded() || self.upgrade.has_passed.get(&(), check).await == Ok(true)
-    }
-
-    /// Whether [`Self::is_upgraded`] has returned `true` on this node, for code that cannot wait.
-    pub fn was_found_upgraded(&self) -> bool {
-        self.upgrade.has_passed.peek(&()) == Some(true)
+        let has_passed = &self.upgrade.has_passed;
+        has_passed.peek(&()) == Some(true) || has_passed.get(&(), check).await == Ok(true)
     }
 }
 

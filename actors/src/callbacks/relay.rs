@@ -165,21 +165,8 @@ impl Callbacks {
         instance: &Instance,
         bodies: Vec<(ChangeKey, StoredChange)>,
     ) -> Result<(), EngineError> {
-        if self.node.is_upgraded().await {
-            return self
-                .webhooks
-                .store_status_bodies(instance.id.shard(), bodies)
-                .await;
-        }
-        // A node of 0.5 may post, export or erase them, and looks only among the other changes.
-        let (store, mut group) = (&*self.node.store, RowGroup::default());
-        for (key, body) in &bodies {
-            changes::put(&mut group, instance.account, *key, body);
-        }
-        store
-            .write(group.prepare(store, &self.periods).await?)
-            .await?;
-        Ok(())
+        let shard = instance.id.shard();
+        self.webhooks.store_status_bodies(shard, bodies).await
     }
 
     /// Does not use the intake, which may refuse: once the status is stored, the message is no
@@ -230,8 +217,7 @@ impl Callbacks {
                     stored.people = vec![message.recipient.clone()];
                     kind = status.and_then(EventKind::of_status);
                     is_of_batch = sent.chunk.queue.batch().is_some();
-                    let is_released = status == Some(Status::Sent) && sent.state.held_back;
-                    if is_released && self.node.is_upgraded().await {
+                    if status == Some(Status::Sent) && sent.state.held_back {
                         place = Place::Released(sent.id());
                     } else if kind.is_some() {
                         place = Place::Status(changes::key(sent.id(), status));

@@ -48,9 +48,6 @@ impl Callbacks {
         checked: &Instance,
         warning: ChannelWarning,
     ) -> Result<(), EngineError> {
-        if !self.node.is_upgraded().await {
-            return Ok(());
-        }
         // A new token is checked by the setup and by the transport at the same moment.
         let _in_turn = self.directory.lock_instance(checked.id).await;
         let current = self

@@ -124,13 +124,7 @@ impl ChannelTemplates {
         &self,
         instance: &Arc<Instance>,
     ) -> Result<(), ChannelError> {
-        // An owner of 0.5 does not know that cause.
-        let cause = if self.node.is_upgraded().await {
-            ReadCause::SetUp
-        } else {
-            ReadCause::Asked
-        };
-        self.read(instance, cause).await
+        self.read(instance, ReadCause::SetUp).await
     }
 
     /// Whether this owner has read the templates after `at`. If so, the stored templates are newer
@@ -166,10 +160,7 @@ impl ChannelTemplates {
         let directory = &self.directory;
         let stored = directory.channel_templates(instance.id, name).await?;
         let mut current = self.completed(instance, current).await?;
-        // The date of an edit leads to a reason for failing that version 0.5 cannot read.
-        let is_upgraded = self.node.is_upgraded().await;
-        let now = is_upgraded.then(|| self.node.clock.now());
-        carry_history(&stored, &mut current, now);
+        carry_history(&stored, &mut current, Some(self.node.clock.now()));
         let current = current.as_slice();
         let changes = TemplateChanges::between(&stored, current);
         let before = directory.moved_to_marketing(instance).await?;
@@ -180,8 +171,7 @@ impl ChannelTemplates {
                 .set_moved_to_marketing(instance.id, &moved)
                 .await?;
         }
-        let mut news = changes.news(name.is_none().then_some(stored.len()));
-        news.retain(|news| is_upgraded || !news.is_deleted);
+        let news = changes.news(name.is_none().then_some(stored.len()));
         let written = async {
             Box::pin(self.report_news(instance, news)).await?;
             Ok(directory

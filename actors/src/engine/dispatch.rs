@@ -95,7 +95,6 @@ requests! {
     instance::timeline::GetTimeline,
     marketing_cap::setting::ApplyMarketingCap,
     instance::commands::session::ReviewHolds,
-    daily_limit::earlier::HaveSharesEnded,
     channel_management::proof::CollectObservations,
     batch::restore::RestoreBatch,
     batch::incomplete::MarkCopy,

@@ -31,15 +31,16 @@ impl Engine {
         }
         let has_attempts = Box::pin(self.convert_attempts()).await?;
         let has_replies = Box::pin(self.index_replies()).await?;
-        Ok(result? && has_attempts && has_replies)
+        // This stores the mark that `prepare_to_join` looks for.
+        let is_upgraded = self.is_upgraded().await;
+        Ok(result? && has_attempts && has_replies && is_upgraded)
     }
 
-    /// Waits for the end of the upgrade, because a node of 0.5 stores messages without the index.
     async fn index_replies(&self) -> Result<bool, DirectoryError> {
         if without_taps::is_complete(self.rows()).await? {
             return Ok(true);
         }
-        if !self.0.node.is_upgraded().await || self.rows().disk_pressure() > DiskPressure::None {
+        if self.rows().disk_pressure() > DiskPressure::None {
             return Ok(false);
         }
         let accounts = self.directory().accounts().await?;
@@ -48,13 +49,8 @@ impl Engine {
         Ok(true)
     }
 
-    /// Deletes rows that a frozen node of 0.4 would still read, so it waits for the end of the
-    /// upgrade. Any node may convert all accounts, because the conversion can be repeated.
+    /// Any node may convert all accounts, because the conversion can be repeated.
     async fn convert_attempts(&self) -> Result<bool, DirectoryError> {
-        // This comes first, because it also stores the mark that `prepare_to_join` looks for.
-        if !self.0.node.is_upgraded().await {
-            return Ok(false);
-        }
         let batches = self.batches();
         if !batches.has_converted_attempts().await?
             && self.rows().disk_pressure() == DiskPressure::None

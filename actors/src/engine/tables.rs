@@ -240,6 +240,7 @@ const BOOKKEEPING: &[Declaration] = &[
     runtime::shard_router::ownership_store::OWNERS.declaration,
     runtime::stored_format::UPGRADED.declaration,
     upgrade::FORMAT_5.declaration,
+    upgrade::FORMAT_6.declaration,
     inbound::without_taps::COMPLETE.declaration,
 ];
 

@@ -1,7 +1,7 @@
 //! Checks the versions of the other nodes before this node joins.
 //!
-//! This version and version 0.5 both read format 5, which older versions do not. A node joins only
-//! if no older node is running, so the engine can use format 5 from its first write.
+//! This version and version 0.6 both read format 6, which older versions do not. A node joins only
+//! if no older node is running, so the engine can use format 6 from its first write.
 
 use zajil_cluster::OwnershipStoreError;
 use zajil_cluster::link::{HandshakeError, LinkError};
@@ -13,6 +13,15 @@ use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership};
 use crate::runtime::stored_format::{GetStoredFormat, UPGRADED};
+
+/// Version 0.6 stores this mark when all nodes before it have left.
+pub(crate) const FORMAT_6: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of the upgrade from 0.5",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("format_6");
 
 /// Version 0.5 stores this mark when all nodes before it have left.
 pub(crate) const FORMAT_5: TypedTable<(), (), ()> = TypedTable::plain(
@@ -45,13 +54,13 @@ pub(crate) const FORMAT_3: TypedTable<(), (), u32> = TypedTable::plain(
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     #[error(
-        "node {} runs version 0.4 or older: upgrade a running cluster one version at a time, to 0.5 \
+        "node {} runs version 0.5 or older: upgrade a running cluster one version at a time, to 0.6 \
          before this one, or stop all older nodes first",
         .0.0
     )]
     TooOld(NodeId),
     #[error(
-        "node {} is running and may have version 0.4 or older, but it does not tell ({reason}): let \
+        "node {} is running and may have version 0.5 or older, but it does not tell ({reason}): let \
          this node reach its cluster.link, or stop it",
         node.0
     )]
@@ -63,7 +72,7 @@ pub enum JoinError {
 }
 
 impl Engine {
-    /// Checks that no node of version 0.4 or older is running. Call this before the node joins its
+    /// Checks that no node of version 0.5 or older is running. Call this before the node joins its
     /// cluster, serves requests or runs its maintenance.
     ///
     /// # Errors
@@ -112,7 +121,7 @@ impl Engine {
 
     async fn has_format_mark(&self) -> Result<bool, StoreError> {
         Ok(UPGRADED.row((), ()).get(self.rows()).await?.is_some()
-            || FORMAT_5.row((), ()).get(self.rows()).await?.is_some())
+            || FORMAT_6.row((), ()).get(self.rows()).await?.is_some())
     }
 }
 
@@ -127,6 +136,7 @@ mod tests {
         assert_key(&third, Table::Meta, &[b"written_format"], &[]);
         assert_key(&fourth, Table::Meta, &[b"format_4"], &[]);
         assert_key(&FORMAT_5.row((), ()).key, Table::Meta, &[b"format_5"], &[]);
-        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_6"], &[]);
+        assert_key(&FORMAT_6.row((), ()).key, Table::Meta, &[b"format_6"], &[]);
+        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_7"], &[]);
     }
 }

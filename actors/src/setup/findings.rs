@@ -67,7 +67,7 @@ impl Setups {
     ) -> Result<(), EngineError> {
         match verdict {
             Verdict::Fine => Ok(self.directory.end_warning(instance, kind).await?),
-            Verdict::Faulty(text) if self.node.is_upgraded().await => {
+            Verdict::Faulty(text) => {
                 let warning = ChannelWarning::new(kind, &text, self.node.clock.now());
                 let request = ReportEvents {
                     instance: Arc::clone(instance),
@@ -75,7 +75,7 @@ impl Setups {
                 };
                 self.callbacks.send_to_owner(request).await
             }
-            Verdict::Faulty(_) | Verdict::Unknown => Ok(()),
+            Verdict::Unknown => Ok(()),
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::support::test_cluster::{CallFault, TestCluster};
 /// The node that joins.
 const NEW: NodeId = NodeId(9);
 
-/// A link on which one node turns out to have version 0.4 or older.
+/// A link on which one node turns out to have version 0.5 or older.
 #[derive(Debug)]
 struct WithOldNode(Box<dyn Link>, Option<NodeId>);
 
@@ -57,21 +57,21 @@ async fn is_upgraded(cluster: &TestCluster) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn running_node_of_version_0_4_prevents_the_join() {
+async fn running_node_of_version_0_5_prevents_the_join() {
     let cluster = TestCluster::new(2).await;
 
     let refused = prepare_to_join(&cluster, Some(2)).await.unwrap_err();
 
     let text = refused.to_string();
     assert!(
-        text.starts_with("node 2 runs version 0.4 or older"),
+        text.starts_with("node 2 runs version 0.5 or older"),
         "{text}"
     );
-    assert!(text.contains("one version at a time, to 0.5"), "{text}");
+    assert!(text.contains("one version at a time, to 0.6"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn join_beside_nodes_of_version_0_5_does_not_wait() {
+async fn join_beside_nodes_of_version_0_6_does_not_wait() {
     let cluster = TestCluster::new(2).await;
     let begun = Instant::now();
 
@@ -115,10 +115,10 @@ async fn after_an_upgrade_only_an_old_node_prevents_the_join() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn node_of_version_0_4_is_given_no_shards() {
+async fn node_of_version_0_5_is_given_no_shards() {
     let mut cluster = TestCluster::new(1).await;
     let old = Peer {
-        version: "0.4.0".to_owned(),
+        version: "0.5.0".to_owned(),
         ..peer(2, 1)
     };
 
@@ -131,7 +131,7 @@ async fn node_of_version_0_4_is_given_no_shards() {
 #[tokio::test(start_paused = true)]
 async fn upgrade_ends_when_the_last_node_reads_the_format() {
     let cluster = TestCluster::new(2).await;
-    cluster.set_fault::<GetStoredFormat>(2, CallFault::Format5);
+    cluster.set_fault::<GetStoredFormat>(2, CallFault::PreviousFormat);
     assert!(!is_upgraded(&cluster).await);
 
     cluster.set_fault::<GetStoredFormat>(2, CallFault::Delay(Duration::ZERO));

@@ -265,7 +265,7 @@ async fn singles_are_merged_after_the_upgrade_without_a_pause() {
     CLUSTER.row((), ()).set(&*store, &name).await.unwrap();
     let mut cluster = TestCluster::starting(store.clone(), 2).await;
     for node in [1, 2] {
-        cluster.set_fault::<GetStoredFormat>(node, CallFault::Format5);
+        cluster.set_fault::<GetStoredFormat>(node, CallFault::PreviousFormat);
     }
     cluster.wait_until_balanced().await;
     let rows = StoredOwnership::new(store, cluster.clock.clone());

@@ -147,17 +147,6 @@ impl EndpointChange {
 }
 
 impl Webhooks {
-    /// A node of version 0.5 could not read an endpoint that names a newer event.
-    pub(super) async fn check_events(&self, events: &BTreeSet<EventKind>) -> Result<(), Problem> {
-        let newer = events.iter().find(|kind| !kind.is_in_format_5());
-        if let Some(kind) = newer
-            && !self.0.context.node.is_upgraded().await
-        {
-            return Err(problem::event_awaits_upgrade(kind.label()));
-        }
-        Ok(())
-    }
-
     /// Checks whether this node may post to a URL. Does not connect to the server.
     ///
     /// # Errors

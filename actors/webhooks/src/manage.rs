@@ -37,7 +37,6 @@ impl Webhooks {
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
-        self.check_events(&new.selection.events).await?;
         self.check_url(&new.url).await?;
         let (channels, now) = (&self.0.context.channels, self.0.context.now());
         let id: EndpointId = self.0.ids.allocate().await?;
@@ -106,9 +105,6 @@ impl Webhooks {
     ) -> Result<EndpointRecord, Problem> {
         if let Some(url) = &change.url {
             self.check_url(url).await?;
-        }
-        if let Some(events) = &change.events {
-            self.check_events(events).await?;
         }
         if let Some(instances) = &change.instances {
             self.check_instances(account, instances).await?;

@@ -87,11 +87,10 @@ impl EndpointContext {
         let mut events = Vec::with_capacity(total);
         for event in page.events {
             // A refused start is posted under two types, because receivers that were written for
-            // version 0.5 expect it as `batch.progress`. Nodes of that version lack the other type.
+            // version 0.5 expect it as `batch.progress`.
             if matches!(&event, FeedEvent::Account(_, AccountEvent::Batch(report)) if report.is_refused())
                 && record.wants_kind(EventKind::BatchNotStarted, &event)
                 && filter(&event)
-                && self.node.is_upgraded().await
             {
                 events.push((EventKind::BatchNotStarted, event.clone()));
             }

@@ -125,7 +125,7 @@ impl EndpointContext {
         events: &[(EventKind, FeedEvent)],
         messages: &[Option<MessageRecord>],
     ) -> Result<PageBodies, StoreError> {
-        if endpoint.format != WebhookFormat::Meta || !self.node.is_upgraded().await {
+        if endpoint.format != WebhookFormat::Meta {
             return Ok(PageBodies(None));
         }
         let (selection, mut messages, mut keys) =

@@ -9,7 +9,6 @@ use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE};
-use zajil_model::column::Operator;
 use zajil_model::id::{BatchId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
@@ -146,7 +145,7 @@ pub(super) async fn complete_batch(
     text.purpose = body.purpose;
     text.only = body.only.unwrap_or_default().0;
     text.date_order = body.date_order;
-    check_filter(caller, &text).await?;
+    text.filter().check()?;
     text.skips_identical =
         body.skip_identical == Some(true) && body.duplicates == Some(Duplicates::Keep);
     text.list_language = body
@@ -168,19 +167,6 @@ pub(super) async fn complete_batch(
         exclude,
     };
     Ok((new, warnings))
-}
-
-/// A node of version 0.5 would read every operator as `=` and every date as text, and send to the
-/// wrong people.
-pub(super) async fn check_filter(caller: &Caller, text: &BatchText) -> Answer<()> {
-    let is_new = text
-        .only
-        .iter()
-        .any(|condition| condition.operator != Operator::Is);
-    if (is_new || text.date_order.is_some()) && !caller.is_upgraded().await {
-        return Err(problem::filter_awaits_upgrade().into());
-    }
-    Ok(text.filter().check()?)
 }
 
 pub(super) async fn find_senders(

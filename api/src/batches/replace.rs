@@ -12,7 +12,7 @@ use zajil_model::message::Purpose;
 use zajil_model::problem;
 
 use super::audience::copy_rows;
-use super::create::{check_filter, complete_batch, note_author};
+use super::create::{complete_batch, note_author};
 use super::find_record;
 use super::sources::{SourceLookup, require_contacts};
 use super::start::warnings_of_audience;
@@ -123,7 +123,7 @@ async fn revise(
         old.text.clone()
     };
     (text.only, text.date_order) = (only, date_order);
-    check_filter(call, &text).await?;
+    text.filter().check()?;
     let revision = Revision {
         text,
         audience,

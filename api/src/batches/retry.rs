@@ -6,7 +6,6 @@ use zajil_contract::batches::{
 };
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::ValidationReport;
-use zajil_model::batch::retry::Ending;
 use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
 
@@ -74,9 +73,6 @@ async fn plan(
         end_at: body.end_at,
     };
     report.into_warnings()?;
-    if wanted.endings.contains(&Ending::Unknown) && !caller.is_upgraded().await {
-        return Err(problem::retry_awaits_upgrade().into());
-    }
     let batch = (caller.account, find_record(caller, source).await?.id);
     let plan = caller.batches().plan_retry(batch, wanted).await?;
     match &plan.interrupted {

@@ -4,7 +4,7 @@ use axum::body::{Body, to_bytes};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use zajil_actors::accept::KeyedError;
-use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Sharing, Ticket};
+use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
 use zajil_contract::route::BodyKind;
 use zajil_model::problem;
 
@@ -76,13 +76,9 @@ impl Context {
             Identity::Key(key, _) => Vec::from_iter(key.allowed_instances.iter().copied()),
             Identity::User(..) | Identity::Operator => Vec::new(),
         };
-        let sharing = Sharing {
-            instances: &instances,
-            is_upgraded: self.is_upgraded().await,
-        };
         match self
             .idempotency()
-            .begin_for(sharing, scope, &body.bytes)
+            .begin_for(&instances, scope, &body.bytes)
             .await?
         {
             IdempotencyStatus::Fresh(ticket) => Ok(IdempotencyCheck::New(Some(ticket))),

@@ -122,10 +122,6 @@ async fn find_languages(
     fallback: &ChannelTemplate,
     column: String,
 ) -> Answer<Languages> {
-    // A node of 0.5 would drop the translations, and take their queues for unknown time zones.
-    if !api.is_upgraded().await {
-        return Err(problem::languages_await_upgrade().into());
-    }
     let (directory, mut reads) = (api.directory(), Vec::new());
     for instance in instances {
         reads.push(directory.channel_templates(instance.id, Some(&fallback.name)));

@@ -74,16 +74,10 @@ pub(super) fn check_name(name: &str) -> Result<(), Problem> {
 }
 
 /// Checks the field `columns` of a request. The directory checks the limits.
-pub(super) async fn check(call: &Context, given: Option<ContactColumns>) -> Answer<Columns> {
+pub(super) fn check(given: Option<ContactColumns>) -> Answer<Columns> {
     let given = given.unwrap_or_default().0;
-    let mut adds_columns = false;
     for (name, _) in given.iter().filter(|(_, text)| !text.is_empty()) {
         check_name(name).map_err(|error| ApiError::field("columns", error))?;
-        adds_columns |= !is_among(name, &STANDARD);
-    }
-    // A node of 0.5 drops the columns when it changes a contact.
-    if adds_columns && !call.is_upgraded().await {
-        return Err(problem::contact_columns_await_upgrade().into());
     }
     Ok(given.into_iter().collect())
 }

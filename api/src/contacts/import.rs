@@ -9,7 +9,6 @@ use zajil_lists::ListOptions;
 use zajil_model::address::Address;
 use zajil_model::column::{Columns, DateOrder, Filter};
 use zajil_model::phone::Country;
-use zajil_model::problem;
 
 use super::answers::{apply_answers, correct_contacts};
 use super::cells::CellReview;
@@ -94,15 +93,11 @@ async fn run(call: &Context, request: Request, import_id: Option<&str>) -> Answe
     // The layout names the columns that are not used.
     let mut import = Import::new(Subject::Contacts, country, request.filter, |_| true);
     let mut contacts = call.directory().import_contacts(call.account, options);
-    let (skip_columns, keeps_columns) = (
-        request.skip_columns.unwrap_or_default().0,
-        call.is_upgraded().await,
-    );
-    import.reader.columns.are_all_kept = keeps_columns && skip_columns.is_empty();
+    let skip_columns = request.skip_columns.unwrap_or_default().0;
+    import.reader.columns.are_all_kept = skip_columns.is_empty();
     let mut reader = ContactReader {
         layout: Layout::new(skip_columns),
         cells: CellReview::new(request.date_order, !import.reader.only.is_empty()),
-        keeps_columns,
         faulty: Vec::new(),
     };
     let mut counts = ImportedContacts::default();
@@ -176,16 +171,11 @@ async fn run(call: &Context, request: Request, import_id: Option<&str>) -> Answe
     }
     let Layout {
         kept,
-        mut ignored,
+        ignored,
         skipped,
         ..
     } = reader.layout;
-    if reader.keeps_columns {
-        (counts.columns, counts.faulty_columns) = (kept, reader.faulty);
-    } else if !kept.is_empty() {
-        ignored.extend(kept);
-        call.warn([problem::contact_columns_await_upgrade()]);
-    }
+    (counts.columns, counts.faulty_columns) = (kept, reader.faulty);
     counts.dropped_columns = contacts.dropped_columns().to_vec();
     import.result.ignored_columns = ignored;
     let (mut imported, warnings) = import.finish(&list)?;

@@ -15,8 +15,6 @@ use crate::lists::columns::note_name;
 pub(super) struct ContactReader {
     pub(super) layout: Layout,
     pub(super) cells: CellReview,
-    /// False while a node of 0.5 runs, which drops the columns when it changes a contact.
-    pub(super) keeps_columns: bool,
     /// Columns in which a cell has an error value.
     pub(super) faulty: Vec<String>,
 }
@@ -57,7 +55,7 @@ impl ContactReader {
             );
             if is_whole && name.as_ref().is_some_and(|name| !name.contains(text)) {
                 note_name(&mut self.layout.ignored, &column.name);
-            } else if column.is_kept && self.keeps_columns {
+            } else if column.is_kept {
                 columns.push(&column.name, &self.cells.prepare(column, text));
             }
         }

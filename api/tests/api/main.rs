@@ -55,6 +55,5 @@ mod specification;
 mod statuses;
 mod stops;
 mod support;
-mod upgrade;
 mod users;
 mod webhooks;

@@ -68,11 +68,10 @@ pub struct PauseCause {
     /// The restriction is that the template has become marketing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_price_raised: bool,
-    /// The template has another text. Version 0.5 takes this for a restriction, but could not read a
-    /// batch with another rule.
+    /// The template has another text. The stored rule is then that of a restriction.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_template_edited: bool,
-    /// Version 0.5 takes this for a restriction, too.
+    /// A check of the audience has paused the batch. The stored rule is that of a restriction, too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_check: Option<CheckPause>,
 }

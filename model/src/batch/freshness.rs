@@ -54,10 +54,6 @@ impl Freshness {
         self.asked_at = Some(now);
     }
 
-    pub const fn has_asked(&self) -> bool {
-        self.asked_at.is_some()
-    }
-
     /// Returns until when the rows wait for the batch to begin the requested check.
     pub fn waits_until(&self, now: Timestamp) -> Option<Timestamp> {
         let until = self.asked_at.filter(|at| *at <= now)? + ASK_AGAIN;

@@ -62,19 +62,15 @@ impl EventKind {
 
     /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
-        self.is_in_format_5()
-            && !matches!(
-                self,
-                Self::InstanceWarned
-                    | Self::EndpointGap
-                    | Self::RecipientPossiblyOptedOut
-                    | Self::TemplateChanged
-            )
-    }
-
-    /// Whether nodes of version 0.5 can read the kind.
-    pub const fn is_in_format_5(self) -> bool {
-        !matches!(self, Self::RecipientOptOutLifted | Self::BatchNotStarted)
+        !matches!(
+            self,
+            Self::InstanceWarned
+                | Self::EndpointGap
+                | Self::RecipientPossiblyOptedOut
+                | Self::TemplateChanged
+                | Self::RecipientOptOutLifted
+                | Self::BatchNotStarted
+        )
     }
 
     /// Returns whether the event is a new status of a message.

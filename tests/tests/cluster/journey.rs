@@ -61,7 +61,7 @@ const FAULTS: [Phase; 5] = [
 const EARLY_FAULTS: [Phase; 3] = [Phase::Slow, Phase::SlowKill, Phase::CutMessage];
 
 /// Starts with the previous version. All checks run after each node, so also on a mixed cluster.
-const UPGRADE: [Phase; 4] = [Phase::Calm, Phase::Upgrade, Phase::Upgrade, Phase::Merge];
+const UPGRADE: [Phase; 4] = [Phase::Calm, Phase::Upgrade, Phase::Upgrade, Phase::Upgrade];
 
 /// How often the long form goes through all faults. With three rounds, most faults hit every node.
 const LONG_ROUNDS: usize = 3;

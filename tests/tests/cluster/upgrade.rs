@@ -247,9 +247,6 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         assert!(ended.success(), "node {node} ended with {ended}");
         cluster.run_next(node, program);
         cluster.start(node).await?;
-        if step + 1 == restarts.len() {
-            cluster.await_merged(seconds(90)).await;
-        }
         cluster.await_balanced(seconds(60)).await;
         load.await_successes(30, seconds(60)).await;
         let message = TextMessage::to(&phone_number(950 + step as u32), format!("step-{step}"));

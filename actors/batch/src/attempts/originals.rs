@@ -145,10 +145,6 @@ impl<'a> OriginalSearch<'a> {
                 );
             }
         }
-        // A node of 0.5 would take every waiting original for one that is going to be sent.
-        if !self.node.is_upgraded().await {
-            originals.retain(|_, tolerance| !tolerance.waiting_original);
-        }
         Ok(originals)
     }
 }

@@ -99,10 +99,9 @@ impl InstanceState {
                 at,
             } => {
                 let (notes, instance) = (&mut self.notes, self.me.id());
-                let is_upgraded = self.me.context.node.was_found_upgraded();
                 if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
                     && !self.me.context.counted_reports.lock().is_confirmed(id)
-                    && let Some(rows) = notes.on_named(instance, id, &channel_id, at, is_upgraded)
+                    && let Some(rows) = notes.on_named(instance, id, &channel_id, at)
                 {
                     self.outcomes.add_channel_id(id, rows);
                 }

@@ -40,14 +40,12 @@ impl ChannelNotes {
     }
 
     /// Returns the rows that store the channel's id of a message, unless they were just written.
-    /// `is_upgraded` says that no node of 0.5 is left, which would need the whole id as the key.
     pub(super) fn on_named(
         &mut self,
         instance: InstanceId,
         id: MessageId,
         text: &str,
         at: Timestamp,
-        is_upgraded: bool,
     ) -> Option<RowGroup> {
         let named = &mut self.named;
         if named.remove(&id) {
@@ -63,8 +61,7 @@ impl ChannelNotes {
             text,
         };
         let mut rows = RowGroup::default();
-        let has_token = channel_id.put_ours_by_token(id, &mut rows);
-        if !has_token || !is_upgraded {
+        if !channel_id.put_ours_by_token(id, &mut rows) {
             channel_id.put_ours(id, &mut rows);
         }
         channel_id.put_theirs(id, &mut rows);
@@ -107,28 +104,22 @@ mod tests {
     const WAMID: &str = "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==";
 
     #[test]
-    fn whole_id_is_a_key_only_until_the_upgrade() {
+    fn whole_id_is_a_key_only_if_it_has_no_token() {
         let (instance, id) = (InstanceId::new(1).unwrap(), MessageId::new(3).unwrap());
         let at = Timestamp::from_seconds(1_800_000_000);
-        let rows = |text, is_upgraded| {
-            let group = ChannelNotes::default().on_named(instance, id, text, at, is_upgraded);
-            group.unwrap().rows
+        let has_whole_key = |text| {
+            let (day, mut whole) = (at.day(), RowGroup::default());
+            let channel_id = ChannelId {
+                instance,
+                day,
+                text,
+            };
+            channel_id.put_ours(id, &mut whole);
+            let written = ChannelNotes::default().on_named(instance, id, text, at);
+            let rows = written.unwrap().rows;
+            rows.iter().any(|row| row.key == whole.rows[0].key)
         };
-        let (text, mut of_0_5) = (WAMID, RowGroup::default());
-        let day = at.day();
-        ChannelId {
-            instance,
-            day,
-            text,
-        }
-        .put_ours(id, &mut of_0_5);
 
-        assert!(
-            rows(WAMID, false)
-                .iter()
-                .any(|row| row.key == of_0_5.rows[0].key)
-        );
-        let counts = [rows(WAMID, false), rows(WAMID, true), rows("other", true)];
-        assert_eq!(counts.map(|rows| rows.len()), [3, 2, 2]);
+        assert_eq!([WAMID, "other"].map(has_whole_key), [false, true]);
     }
 }

@@ -103,9 +103,7 @@ impl InstanceState {
             return false;
         };
         let (freshness, context) = (*self.inbox.freshness(batch), &self.me.context);
-        // During an upgrade, the batch may belong to a node of 0.5, which cannot be asked.
-        let is_in_vain = freshness.has_asked() && !context.node.was_found_upgraded();
-        if is_in_vain || freshness.is_fresh(now, || self.spacing(batch)) {
+        if freshness.is_fresh(now, || self.spacing(batch)) {
             if is_submitting {
                 self.inbox.freshness(batch).on_sent(now);
             }

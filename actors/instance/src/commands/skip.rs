@@ -44,17 +44,8 @@ impl Instances {
     pub(crate) async fn skip(
         &self,
         instance: InstanceId,
-        mut rows: Vec<(MessageId, Reason)>,
+        rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
-        // Version 0.5 cannot read the more exact reason.
-        if !self.node.is_upgraded().await {
-            for (_, reason) in rows
-                .iter_mut()
-                .filter(|row| matches!(row.1, Reason::NoConsent | Reason::NotInFilter))
-            {
-                *reason = Reason::Excluded;
-            }
-        }
         let skipped = self.ask_owner(instance, SkipRows { instance, rows }).await;
         Ok(skipped.map_err(EngineError::from)??)
     }

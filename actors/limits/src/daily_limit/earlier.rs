@@ -15,17 +15,6 @@ use super::stored::Changed;
 use super::{Business, DailyLimits, Numbers, counted_people};
 
 owner_request!(
-    /// A node of version 0.5 asks this before it begins a count: whether no node counts in shares.
-    pub struct HaveSharesEnded {}
-
-    #[number(215)]
-    #[retry(Always)]
-    async fn execute(self, _limits: &DailyLimits) -> bool {
-        true
-    }
-);
-
-owner_request!(
     /// Goes to the owner of the instance, because only that is certain to see all its rows.
     pub struct GetPeopleOfShare(InstanceId);
 

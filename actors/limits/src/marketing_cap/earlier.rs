@@ -1,9 +1,8 @@
 //! The places that version 0.4 keeps in [pages], and the change from pages to rows.
 //!
-//! A node of 0.5 changes the pages until the owner of the account's shard has *closed* them, so all
-//! nodes ask that owner until then. This version closes them at the first request. Closed pages
-//! never change, and every node reads them beside the rows. When their places count no more, the
-//! retention sweep deletes them.
+//! All nodes ask the owner of the account's shard until that owner has *closed* the pages, which it
+//! does at the first request. Closed pages never change, and every node reads them beside the rows.
+//! When their places count no more, the retention sweep deletes them.
 
 use std::sync::Arc;
 

@@ -21,7 +21,7 @@ impl OptOuts {
     ) -> Result<Vec<AccountEvent>, StoreError> {
         let may_lift =
             |request: &OptOutRequest| matches!(request.wish, Wish::Start(_) | Wish::Dismiss);
-        if !requests.iter().any(may_lift) || !self.node.is_upgraded().await {
+        if !requests.iter().any(may_lift) {
             return Ok(Vec::new());
         }
         let (set, mut changes) = (self.list.suppressions(account).await?, BTreeMap::new());

@@ -63,7 +63,7 @@ impl ChannelId<'_> {
     }
 
     /// Adds the writes that store our id under the token of this one. Returns `false` if it has no
-    /// token. Zajil 0.5 does not look for these rows.
+    /// token.
     pub fn put_ours_by_token(self, id: MessageId, group: &mut RowGroup) -> bool {
         let Some(wamid) = Wamid::parse(self.text) else {
             return false;

@@ -186,8 +186,7 @@ pub struct Contact {
     /// Free text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
-    /// The columns besides the name and the label. Version 0.5 drops them when it changes a contact,
-    /// so callers must give none until all nodes are upgraded.
+    /// The columns besides the name and the label.
     #[serde(default, skip_serializing_if = "Columns::is_empty")]
     pub columns: Columns,
     /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.

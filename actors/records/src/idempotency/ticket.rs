@@ -20,7 +20,6 @@ pub struct Ticket {
     /// stored it.
     pub(super) before: Option<Vec<u8>>,
     pub(super) promised: bool,
-    pub(super) is_separate: bool,
 }
 
 impl Ticket {
@@ -76,7 +75,7 @@ impl Ticket {
             body_hash: self.body,
             at: self.key_lock.inner.clock.now(),
             promise,
-            is_separate: self.is_separate,
+            is_separate: true,
             status,
             body: body.to_owned(),
         });

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::runtime::shard_router::encode;
 
-/// The requests of version 0.5 that still exist. After a release, add its new requests.
+/// The requests of version 0.6 that still exist. After a release, add its new requests.
 const RELEASED: &[(u16, &str)] = &[
     (1, "SendMessages"),
     (2, "ReserveIds"),
@@ -65,7 +65,6 @@ const RELEASED: &[(u16, &str)] = &[
     (180, "GetTimeline"),
     (195, "ApplyMarketingCap"),
     (205, "ReviewHolds"),
-    (215, "HaveSharesEnded"),
     (220, "CollectObservations"),
     (225, "RestoreBatch"),
     (230, "MarkCopy"),
@@ -76,10 +75,13 @@ const RELEASED: &[(u16, &str)] = &[
     (301, "ReplaceBatch"),
     (302, "RecallBlocks"),
     (303, "HoldReplies"),
+    (304, "ReviewTemplate"),
+    (320, "CheckAgain"),
+    (321, "GetObstacle"),
 ];
 
 /// Numbers of requests that were removed. A node of an earlier version may still send them.
-const RETIRED: [u16; 5] = [100, 101, 102, 110, 140];
+const RETIRED: [u16; 6] = [100, 101, 102, 110, 140, 215];
 
 #[test]
 fn released_requests_keep_their_numbers() {

@@ -45,8 +45,6 @@ owner_request!(
     pub struct AcceptShard {
         /// The first shard of the group.
         pub shard: u16,
-        /// Version 0.5 knows only singles, and has left before there are whole groups.
-        #[serde(default)]
         pub is_whole_group: bool,
         pub hand_over: HandoverMessage,
     }

@@ -3,14 +3,18 @@
 
 use std::sync::Arc;
 
+use serde_json::json;
+use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
-use zajil_actors::idempotency::{Idempotency, IdempotencyStatus, Scope, Sharing, Ticket};
+use zajil_actors::idempotency::{Idempotency, IdempotencyStatus, Scope, Ticket};
 use zajil_actors::runtime::ids::ReservedIds;
+use zajil_actors::runtime::rows::encode;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use zajil_model::message::{Chunk, DEFAULT_TTL_SECONDS, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::time::Clock;
-use zajil_storage::{Append, Entry};
+use zajil_storage::idempotency::shared_row_key;
+use zajil_storage::{Append, Entry, RowWrite};
 
 use crate::records::support::{Node, phone, seconds};
 
@@ -292,37 +296,34 @@ async fn pending_append_blocks_its_key_for_30_seconds() {
     drop(fresh(&keys, "order-1").await);
 }
 
+/// Stores a response as version 0.5 did, under a key that all callers of the account share.
+async fn store_as_0_5(node: &Node, key: &str) {
+    let (scope, mut hash) = (scope(key), Sha256::new());
+    hash.update(scope.account.get().to_be_bytes());
+    for part in [scope.method, scope.path, scope.key] {
+        hash.update((part.len() as u64).to_be_bytes());
+        hash.update(part);
+    }
+    let (body_hash, at) = (Sha256::digest(BODY).to_vec(), node.clock.now());
+    let response = json!({ "body_hash": body_hash, "at": at, "status": 201, "body": "{}" });
+    let row = RowWrite::put(shared_row_key(&hash.finalize().into()), encode(&response));
+    node.store.write(vec![row]).await.unwrap();
+}
+
 #[tokio::test]
-async fn limited_caller_gets_its_responses_across_the_upgrade() {
+async fn limited_caller_gets_only_its_responses_of_0_5() {
     let node = Node::new();
     let (keys, instances) = (keys(&node), [InstanceId::new(4_242).unwrap()]);
-    let limited = |is_upgraded| Sharing {
-        instances: &instances,
-        is_upgraded,
-    };
-    let unlimited = Sharing {
-        instances: &[],
-        is_upgraded: true,
-    };
-    for (key, first, second, body, replays) in [
-        ("stored before", limited(false), limited(true), BODY, true),
-        ("node that lags", limited(true), limited(false), BODY, true),
-        (
-            "other body",
-            limited(false),
-            limited(true),
-            &b"{}"[..],
-            false,
-        ),
-        ("other caller", unlimited, limited(true), BODY, false),
-    ] {
-        let Ok(IdempotencyStatus::Fresh(ticket)) = keys.begin_for(first, scope(key), BODY).await
-        else {
-            panic!("not the first: {key}")
-        };
-        ticket.complete(201, b"{}").await.unwrap();
+    store_as_0_5(&node, "earlier").await;
+    let unlimited = fresh(&keys, "of another caller").await;
+    unlimited.complete(201, b"{}").await.unwrap();
 
-        match keys.begin_for(second, scope(key), body).await.unwrap() {
+    for (key, body, replays) in [
+        ("earlier", BODY, true),
+        ("earlier", &b"{}"[..], false),
+        ("of another caller", BODY, false),
+    ] {
+        match keys.begin_for(&instances, scope(key), body).await.unwrap() {
             IdempotencyStatus::Replay { status: 201, .. } if replays => {}
             IdempotencyStatus::Fresh(_) if !replays => {}
             other => panic!("{key}: {other:?}"),

@@ -57,8 +57,8 @@ type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallFault {
     Delay(Duration),
-    /// Responds as a node of version 0.5 does to the question for its stored format.
-    Format5,
+    /// Responds as a node of version 0.6 does to the question for its stored format.
+    PreviousFormat,
 }
 
 #[derive(Debug)]
@@ -71,7 +71,9 @@ impl CallHandler for NotingCalls {
         let fault = self.3.lock().get(&(self.0, call.method)).copied();
         match fault {
             Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
-            Some(CallFault::Format5) => return Reply::Ok(rmp_serde::to_vec(&5).unwrap().into()),
+            Some(CallFault::PreviousFormat) => {
+                return Reply::Ok(rmp_serde::to_vec(&6).unwrap().into());
+            }
             None => {}
         }
         self.2.serve(from, call).await

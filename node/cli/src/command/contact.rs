@@ -187,7 +187,7 @@ impl Fields {
     }
 }
 
-/// Returns `None` for no columns, because a node of 0.5 warns of this field.
+/// Returns `None` for no columns, so that the request leaves the field out.
 fn columns(given: Vec<(String, String)>) -> Option<ContactColumns> {
     (!given.is_empty()).then_some(ContactColumns(given))
 }

@@ -8,7 +8,6 @@ mod drain;
 mod freeze;
 mod hang;
 mod kill;
-mod merge;
 mod slow;
 
 use std::time::Duration;
@@ -45,8 +44,6 @@ pub(super) enum Phase {
     Hang,
     /// The next node is drained, and starts with the program under test.
     Upgrade,
-    /// The last node is upgraded, and another one is killed while shards are merged into groups.
-    Merge,
 }
 
 impl Phase {
@@ -75,7 +72,6 @@ impl Phase {
             Self::CutMessage => cut::run(journey, cut::Late::Message).await,
             Self::Hang => hang::run(journey).await,
             Self::Upgrade => drain::upgrade(journey).await,
-            Self::Merge => merge::run(journey).await,
         }
     }
 }

@@ -64,7 +64,7 @@ impl Contact {
     }
 }
 
-/// Takes the name and the label out of a change, because version 0.5 reads them as fields.
+/// Takes the name and the label out of a change, because a contact stores them as fields.
 pub(super) fn take_fields(change: &mut Columns) -> [Option<Option<String>>; 2] {
     [NAME, LABEL].map(|field| {
         let text = change.get(field)?.to_owned();

@@ -8,7 +8,7 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 15] = [
+const OF_ANY_BLOCK: [&str; 14] = [
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
     code::CONTACT_REPEATED,
@@ -16,7 +16,6 @@ const OF_ANY_BLOCK: [&str; 15] = [
     code::DATE_ORDER_CONTRADICTED,
     code::DECIMAL_MARK_NEEDED,
     code::DECIMAL_MARK_ASSUMED,
-    code::CONTACT_COLUMNS_AWAIT_UPGRADE,
     code::COUNTRY_COLUMN_IGNORED,
     code::NUMBERS_ALSO_ABROAD,
     code::CONSENT_DOUBTED,

@@ -5,6 +5,7 @@
 
 mod earlier;
 mod erase;
+mod lift;
 mod messages;
 mod restore;
 mod survey;

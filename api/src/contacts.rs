@@ -21,9 +21,10 @@ use crate::error::{Answer, ApiError};
 use crate::page;
 use crate::router::Router;
 
-mod answers;
+mod block;
 mod cells;
 mod columns;
+mod decisions;
 mod export;
 mod group_column;
 mod groups;
@@ -67,6 +68,7 @@ pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
         phone_number: contact.phone.to_string(),
         group_ids: contact.groups().collect(),
         columns: ContactColumns(contact.columns.iter().map(owned).collect()),
+        consent: contact.answers.iter().map(Into::into).collect(),
         name: contact.name,
         label: contact.label,
         group_id: contact.group_id,

@@ -11,7 +11,6 @@ use zajil_model::column::{DateOrder, Filter};
 
 pub(crate) mod block;
 pub(crate) mod columns;
-pub(crate) mod consent;
 pub(crate) mod csv_text;
 pub(crate) mod import;
 mod media_type;
@@ -19,6 +18,7 @@ mod recipient;
 pub(crate) mod rows;
 pub(crate) mod source;
 mod survey;
+mod tally;
 mod text_list;
 mod workbook;
 

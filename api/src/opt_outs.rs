@@ -1,15 +1,16 @@
 //! Routes that list, create and remove opt-outs of recipients.
 
 use zajil_actors::directory::PageRequest;
-use zajil_actors::opt_outs::{self, Lifted};
+use zajil_actors::opt_outs::{self, CONTACT_IMPORT, Lifted};
 use zajil_contract::opt_outs::{
-    CreateSuppression, DeleteSuppression, ListSuppressions, Suppression,
+    CreateSuppression, DeleteSuppression, ListSuppressions, ListedSource, Suppression,
 };
 use zajil_contract::page::{PageQuery, Paged};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_model::address::Address;
+use zajil_model::column::consent::Answers;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
@@ -43,18 +44,33 @@ pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
     Suppression {
         phone_number: entry.recipient.to_string(),
         scope: entry.scope.into(),
-        reason: entry.reason,
+        reason: shown_reason(&entry),
         source: entry.source.as_str().into(),
         created_at: ApiTime(entry.created_at),
         missing: Vec::new(),
     }
 }
 
+/// The stored reason of an imported opt-out also tells which import gave each answer.
+fn shown_reason(entry: &opt_outs::Suppression) -> Option<String> {
+    let reason = entry.reason.as_deref()?;
+    let answers = Answers::parse(reason);
+    let has_answers = entry.source == CONTACT_IMPORT && !answers.is_empty();
+    Some(if has_answers {
+        answers.to_string()
+    } else {
+        reason.to_owned()
+    })
+}
+
 async fn list_suppressions(call: &Call<ListSuppressions>) -> Answer<Paged<Suppression>> {
     let (list, query) = (call.opt_outs().list(), &call.query.page);
-    let page = list
-        .page(call.account, query.last_key.as_ref(), page_request(query))
-        .await?;
+    let (below, request) = (query.last_key.as_ref(), page_request(query));
+    let page = match call.query.source {
+        Some(ListedSource(source)) => list.page_of_source(call.account, source, below, request),
+        None => list.page(call.account, below, request),
+    };
+    let page = page.await?;
     let entries = page.entries.into_iter().map(show_opt_out).collect();
     let next = page.next.as_ref().map(cursor_key);
     Ok(page::of_keyed(
@@ -130,6 +146,8 @@ async fn delete_suppression(call: &Call<DeleteSuppression>) -> Answer<Nothing> {
     let recipient = field::stored_address(&call.id, country).and_then(storable);
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
     call.intends(None, recipient.masked()).await?;
+    let cleared = call.people().clear_stored_no(call.account, &recipient);
+    cleared.await?;
     let lifted = call
         .opt_outs()
         .unsuppress(call.account, &recipient, call.source());

@@ -1,6 +1,7 @@
 //! Finds the header of a list: the row with the column names, and the column with the phone
 //! numbers.
 
+use zajil_model::column::consent::ANSWERS_COLUMN;
 use zajil_model::phone::Phone;
 
 use crate::corrections::{FIELD_COLUMNS, own_columns};
@@ -127,7 +128,9 @@ impl Header {
         choice: RecipientColumn,
     ) -> Result<Self, ListError> {
         let columns = row.names();
-        if columns.len() - own_columns(&columns) > MAX_COLUMNS {
+        // An export of contacts can have this column on top of all others.
+        let has_answers = columns.iter().any(|name| name == ANSWERS_COLUMN);
+        if columns.len() - own_columns(&columns) > MAX_COLUMNS + usize::from(has_answers) {
             return Err(ListError::TooManyColumns);
         }
         Ok(Self {

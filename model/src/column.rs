@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::sync::LazyLock;
 
 mod answers;
+mod changes;
 mod columns;
 mod condition;
-mod consent;
+pub mod consent;
 mod consent_words;
 mod contact;
 mod date;
@@ -17,12 +18,10 @@ mod nested;
 mod values;
 
 pub use answers::is_question;
+pub use changes::{CellChange, ChangedColumn, ColumnChanges};
 pub use columns::Columns;
 pub use condition::{Condition, Operator};
-pub use consent::{
-    Consent, ConsentColumn, Medium, declines_offers, forbids, is_consent, is_date_of_consent,
-    names_offers, says_no, says_stop, says_yes,
-};
+pub use consent::{Consent, ConsentColumn, declines_offers, is_consent};
 pub use contact::{ContactColumn, person_name};
 pub use filter::{
     DateOrder, Filter, Fit, LocalDate, Uncompared, is_clear_date, without_group_mark,

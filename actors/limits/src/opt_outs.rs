@@ -25,6 +25,7 @@ use announcer::{Announcement, Announcer};
 mod announcer;
 pub mod apply;
 mod by_recipient;
+mod by_source;
 mod declared_later;
 pub mod earlier;
 mod early;
@@ -42,7 +43,7 @@ mod set;
 mod unconfirmed;
 mod without_erased;
 
-pub use imported::CONTACT_IMPORT;
+pub use imported::{CONTACT_IMPORT, ImportedAnswers};
 pub use list::{OptOutList, OptOutPage};
 pub use possible::PossibleOptOut;
 pub use record::Suppression;

@@ -51,7 +51,7 @@ pub use accounts::sends_while_undecided;
 pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
 pub use contacts::groups::ContactGroup;
-pub use contacts::import::{ContactImport, ImportOptions, ImportOutcome};
+pub use contacts::import::{ContactImport, ImportOptions, ImportOutcome, ImportRow};
 pub use contacts::members::ContactScan;
 pub use contacts::membership::Membership;
 pub(crate) use instances::instance_shards;

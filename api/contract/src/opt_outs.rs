@@ -30,6 +30,11 @@ routes! {
         list_suppressions: GET "/suppressions",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
         paged_by: Address,
+        query: [
+            source: ListedSource = "Only the opt-outs with this `source`, such as `contact_import`. \
+                Follow `next_cursor` until it is null, because a page can then be short or empty, \
+                and `total` counts all sources",
+        ],
         returns: Paged<Suppression>,
         reference: "Suppressions" [200 = "A page of opt-outs."],
     }
@@ -67,8 +72,8 @@ routes! {
 
     /// Removes an opt-out.
     ///
-    /// Removes your entry, and the recipient gets messages again. If they have also opted out
-    /// themselves, that stays, and the response is 409.
+    /// Removes your entry and any no that the recipient's contact has stored, and the recipient gets
+    /// messages again. If they have also opted out themselves, that stays, and the response is 409.
     DeleteSuppression {
         delete_suppression: DELETE "/suppressions/{phone}",
         access: KeyOrUser(Grant::CONTACTS, Admin),
@@ -185,3 +190,20 @@ request_body! {
 }
 
 choice!(OptOutScope, "OptOutScope", words::OptOutScope::CHOICES);
+
+/// The parameter `source` of the list of opt-outs.
+#[derive(Clone, Copy, Debug)]
+pub struct ListedSource(pub &'static str);
+
+const SOURCES: &[(&str, ListedSource)] = &{
+    let mut sources = [("", ListedSource("")); OptOutSource::WORDS.len()];
+    let mut place = 0;
+    while place < sources.len() {
+        let word = OptOutSource::WORDS[place];
+        sources[place] = (word, ListedSource(word));
+        place += 1;
+    }
+    sources
+};
+
+choice!(ListedSource, "OptOutSource", SOURCES);

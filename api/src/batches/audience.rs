@@ -9,6 +9,7 @@ use zajil_contract::batches::{self as contract, AddBatchAudience, Preview, Previ
 use zajil_contract::lists::UploadResult;
 use zajil_contract::words::ListFormat;
 use zajil_model::batch::audience::Audience;
+use zajil_model::column::consent::ANSWERS_COLUMN;
 use zajil_model::problem::{self, Problem};
 
 use super::create::complete_batch;
@@ -58,15 +59,15 @@ pub(super) async fn try_audience(
         .batches()
         .preview(caller.account, new, caller.marketing_caps())
         .await?;
-    let mut rows = AudienceRows::open(caller, preview.record(), &audience)?;
+    let mut rows = AudienceRows::open(caller, preview.record(), &audience).await?;
     let (mut columns, mut is_partial) = (ListColumns::default(), false);
     loop {
-        rows.cells.consent.survey.counts_all = true;
+        rows.cells.tally.survey.counts_all = true;
         let Some(block) = rows.next_block().await? else {
             if !preview.begins_again() {
                 break;
             }
-            rows = AudienceRows::open(caller, preview.record(), &audience)?;
+            rows = AudienceRows::open(caller, preview.record(), &audience).await?;
             continue;
         };
         is_partial = extent.is_reached(&preview);
@@ -82,6 +83,8 @@ pub(super) async fn try_audience(
             .map_err(|error| rows.explained(error))?;
     }
     columns.add(rows.cells.column_names().iter());
+    // The answers of contacts are nothing to put into a message or a filter.
+    columns.names.retain(|name| name != ANSWERS_COLUMN);
     warnings.extend(rows.warnings());
     let list = PreviewedList {
         format: ListFormat::Audience,
@@ -130,7 +133,7 @@ pub(super) async fn copy_rows(
     audience: &Audience,
     kept: Option<Box<KeptRows>>,
 ) -> Answer<UploadResult> {
-    let mut rows = AudienceRows::open(call, record, audience)?;
+    let mut rows = AudienceRows::open(call, record, audience).await?;
     let needs_contacts = kept.is_none() && audience.batches.is_empty();
     if let Some(kept) = kept {
         rows.reader.begin_with(kept);
@@ -191,19 +194,21 @@ struct AudienceRows<'a> {
 }
 
 impl<'a> AudienceRows<'a> {
-    fn open(api: &'a ApiState, record: &BatchRecord, audience: &'a Audience) -> Answer<Self> {
+    async fn open(api: &'a ApiState, record: &BatchRecord, audience: &'a Audience) -> Answer<Self> {
         if audience.batches.iter().any(|rows| rows.batch == record.id) {
             return Err(ApiError::field("batches", problem::audience_is_own_batch()));
         }
         if audience.sources() > 1 && record.duplicates == Duplicates::Keep {
             return Err(problem::duplicates_in_sources().into());
         }
+        let mut cells = RowReader::for_batch(None, &record.text);
+        cells.tally.survey.asked = api.directory().asked_columns(record.account).await?;
         Ok(Self {
             reader: api
                 .batches()
                 .read_audience(record.account, audience)
                 .for_batch(record),
-            cells: RowReader::for_batch(None, &record.text),
+            cells,
         })
     }
 

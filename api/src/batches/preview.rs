@@ -110,7 +110,7 @@ fn show_preview(
     forecast: Option<Forecast>,
     now: Timestamp,
 ) -> Preview {
-    let RowReader { consent, only, .. } = reader;
+    let RowReader { tally, only, .. } = reader;
     let Progress {
         rows_received,
         accepted,
@@ -140,12 +140,12 @@ fn show_preview(
         recipient_column: list.recipient_column,
         rows: rows_received,
         hidden: list.hidden,
-        left_out: consent.left_out + preview.progress.overruled,
+        left_out: tally.left_out + preview.progress.overruled,
         capped: preview.capped,
-        answer_columns: consent.answer_columns(&only),
-        column_values: Vec::from_iter(consent.survey.counts.columns().into_iter().map(Into::into)),
+        answer_columns: tally.answer_columns(&only),
+        column_values: Vec::from_iter(tally.survey.counts.columns().into_iter().map(Into::into)),
         uncompared: only.uncompared().map(Into::into).collect(),
-        consent_columns: consent.read_columns(&only),
+        consent_columns: tally.read_columns(&only),
         counts: PreviewCounts {
             taken: accepted,
             excluded,
@@ -252,7 +252,7 @@ async fn try_out(
             let (mut block, batch) = (RowBlock::default(), preview.record());
             let mut reader = RowReader::for_batch(batch.country, &batch.text);
             reader.origin = reading.origin.take();
-            reader.consent.survey.counts_all = true;
+            reader.tally.survey.counts_all = true;
             let mut add = |rows: Vec<Row>| {
                 let rows = rows.into_iter().map(|row| reader.read(row)).collect();
                 reader.check_only().map_err(BatchError::from)?;

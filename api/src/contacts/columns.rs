@@ -61,8 +61,7 @@ pub(super) async fn check_conditions(call: &Context, only: Option<&Conditions>) 
     Ok(())
 }
 
-/// Consent is kept as opt-outs. A stored yes would outlive the person's no, and a campaign would
-/// refuse all contacts without that column as unclear.
+/// A contact keeps its answers about consent apart, so that no change of a column lifts a no.
 pub(super) fn check_name(name: &str) -> Result<(), Problem> {
     if is_among(name, &RESERVED) {
         Err(problem::contact_column_reserved(name))

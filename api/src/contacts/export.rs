@@ -6,6 +6,7 @@ use zajil_contract::batches::ForExcel;
 use zajil_contract::contacts::ExportContacts;
 use zajil_contract::route::File;
 use zajil_model::column::are_same;
+use zajil_model::column::consent::ANSWERS_COLUMN;
 use zajil_model::id::ContactId;
 
 use super::selection::Selection;
@@ -21,6 +22,8 @@ pub(super) const COLUMNS: [&str; 4] = ["phone", "name", "label", group_column::N
 struct Export {
     selection: Selection,
     columns: Vec<String>,
+    /// Whether the last column has the answers about consent.
+    has_answers: bool,
     groups: Vec<ContactGroup>,
     before: Option<ContactId>,
     csv: CsvText,
@@ -32,9 +35,11 @@ pub(super) async fn export_contacts(call: &Call<ExportContacts>) -> Answer<Reply
     let mut selection = Selection::new(call, search, query.group_id, only, query.date_order);
     columns::check_conditions(call, only).await?;
     selection.check_dates().await?;
+    let names = call.directory().contact_column_names(call.account).await?;
     let export = Export {
         selection,
-        columns: call.directory().contact_columns(call.account).await?,
+        has_answers: names.has_answers,
+        columns: names.into_names(),
         groups: call.directory().contact_groups(call.account).await?,
         before: None,
         csv: CsvText::new(Some(ForExcel::Commas), None),
@@ -61,7 +66,8 @@ impl Export {
             self.csv.write(
                 COLUMNS
                     .into_iter()
-                    .chain(self.columns.iter().map(String::as_str)),
+                    .chain(self.columns.iter().map(String::as_str))
+                    .chain(self.has_answers.then_some(ANSWERS_COLUMN)),
             )?;
         }
         let read = self.selection.take(self.before).await;
@@ -90,6 +96,8 @@ impl Export {
                 others[place] = text;
             }
         }
-        self.csv.write(own.into_iter().chain(others))
+        let answers = self.has_answers.then(|| contact.answers.to_string());
+        self.csv
+            .write(own.into_iter().chain(others).chain(answers.as_deref()))
     }
 }

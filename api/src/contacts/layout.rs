@@ -1,6 +1,6 @@
 //! Decides what an import of contacts does with each column of its list.
 
-use zajil_model::column::{ConsentColumn, ContactColumn, are_same, is_time_zone};
+use zajil_model::column::{ContactColumn, are_same, is_time_zone};
 use zajil_model::problem::{self, Problem};
 
 use super::{columns, export, group_column};
@@ -15,7 +15,7 @@ pub(super) struct Layout {
     /// The columns that `skip_columns` has left out, as the list spells them.
     pub(super) skipped: Vec<String>,
     skip_columns: Vec<String>,
-    has_rows: bool,
+    pub(super) has_rows: bool,
 }
 
 pub(super) struct ListColumn {
@@ -24,7 +24,7 @@ pub(super) struct ListColumn {
     pub(super) field: Option<ContactColumn>,
     pub(super) has_groups: bool,
     pub(super) has_zones: bool,
-    pub(super) consent: Option<ConsentColumn>,
+    pub(super) is_skipped: bool,
     /// Whether the contact keeps the cell under the name of the column.
     pub(super) is_kept: bool,
 }
@@ -92,7 +92,7 @@ impl Layout {
             field: field.filter(|_| !(is_skipped && is_whole_field)),
             has_groups: !is_skipped && are_same(name, group_column::NAME),
             has_zones: is_time_zone(name),
-            consent: ConsentColumn::in_list(name, false, false),
+            is_skipped,
             is_kept: false,
         };
         if !is_skipped && !is_whole_field && !column.has_groups {

@@ -4,7 +4,7 @@ use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
 use zajil_lists::Row;
-use zajil_model::column::{Columns, ContactColumn, person_name};
+use zajil_model::column::{Columns, ContactColumn, declines_offers, person_name};
 use zajil_model::problem::{self, Problem};
 
 use super::cells::CellReview;
@@ -24,7 +24,6 @@ impl ContactReader {
     pub(super) fn prepare(&mut self, row: &Row) {
         let Ok(content) = &row.content else { return };
         self.layout.adopt(&content.variables);
-        self.cells.may_say_stop |= self.layout.columns.iter().any(|column| column.has_groups);
         for (name, _) in &content.flagged.faulty {
             if !self.layout.skips(name) {
                 note_name(&mut self.faulty, name);
@@ -62,9 +61,6 @@ impl ContactReader {
         let no_phone = || refusal("recipient", problem::contact_needs_phone());
         let group = cell(ContactColumn::GroupId).map(str::parse).transpose();
         let phone = row.recipient.phone().ok_or_else(no_phone)?;
-        if !columns.is_empty() {
-            self.cells.note_person(phone);
-        }
         Ok(NewContact {
             phone,
             name: limited("name", name)?,
@@ -72,6 +68,24 @@ impl ContactReader {
             group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,
             columns,
         })
+    }
+
+    /// Returns the columns that are not stored, and in which the row has a text.
+    pub(super) fn skipped_texts(&self, row: &NewRow) -> Vec<String> {
+        let cells = self.layout.columns.iter().zip(&row.variables);
+        let skipped =
+            cells.filter(|(column, (_, text))| column.is_skipped && !text.trim().is_empty());
+        skipped.map(|(column, _)| column.name.clone()).collect()
+    }
+
+    /// Returns the cells that say no to a question, of a row that the filter leaves out. They
+    /// replace the contact's earlier yes, by which a filter would otherwise still find it.
+    pub(super) fn declining_cells(&self, cells: &[(String, String)]) -> Columns {
+        let is_kept = |name: &str| self.layout.kept.iter().any(|kept| kept == name);
+        let cells = cells.iter().map(|(name, text)| (name, text.trim()));
+        cells
+            .filter(|(name, text)| declines_offers(name, text) && is_kept(name))
+            .collect()
     }
 
     /// Returns the names in the column that an export writes for the groups of a contact.

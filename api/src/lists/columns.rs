@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_lists::{CallingCodeName, RowContent};
+use zajil_lists::{CallingCodeName, CellFault, RowContent};
+use zajil_model::column::consent::{AskedColumns, Cell};
 use zajil_model::column::{ConsentColumn, Filter, are_same};
 use zajil_model::phone::Phone;
 use zajil_model::problem::{self, Problem};
@@ -27,10 +28,12 @@ pub(super) struct Column {
     /// `None` if the column has another purpose, so that its cells say nothing about consent.
     pub(super) consent: Option<ConsentColumn>,
     pub(super) has_conditions: bool,
+    /// The values that mean yes, if the sender has declared the column to be one of consent.
+    pub(super) declared_yes: Vec<String>,
 }
 
 impl Column {
-    fn new(name: &str, usage: ColumnUse) -> Self {
+    fn new(name: &str, usage: ColumnUse, declared: &AskedColumns) -> Self {
         let calling_code = CallingCodeName::of(name);
         let has_other_use = calling_code.is_some() || are_same(name, CONTACT_GROUPS);
         let consent = ConsentColumn::in_list(name, has_other_use, usage != ColumnUse::Unused);
@@ -40,12 +43,18 @@ impl Column {
             calling_code,
             consent,
             has_conditions: false,
+            declared_yes: declared.declared_yes(name).to_vec(),
         }
     }
 
-    /// Returns whether the sender has said what a cell means, so that it is not read as consent.
-    pub(super) fn is_decided(&self, text: &str, only: &Filter) -> bool {
-        self.has_conditions && only.decides(&self.name, text)
+    fn cell<'r>(&'r self, text: &'r str) -> Cell<'r> {
+        Cell {
+            column: &self.name,
+            text,
+            kind: self.consent,
+            is_shown: self.usage != ColumnUse::Unused && CellFault::of(text).is_none(),
+            declared_yes: &self.declared_yes,
+        }
     }
 
     /// Returns a cell of this column, if it may have a calling code.
@@ -80,8 +89,8 @@ pub(crate) struct Columns {
     pub(super) has_rows: bool,
     /// Whether one of Zajil's own exports is being imported.
     pub(super) is_export: bool,
-    /// Whether the rows become contacts that keep their cells, which campaigns then obey.
-    pub(crate) are_all_kept: bool,
+    /// The columns that the sender has declared. Only an import of contacts has any.
+    pub(super) declared: AskedColumns,
     /// Placeholders with a default, for which no row has had a column so far.
     pub(super) unfilled: BTreeSet<String>,
 }
@@ -101,16 +110,13 @@ impl Columns {
                 uses[column] = uses[column].max(usage);
             }
         }
-        let column = |(name, usage): (&&str, ColumnUse)| Column::new(name, usage);
+        let column = |(name, usage): (&&str, ColumnUse)| Column::new(name, usage, &self.declared);
         self.columns = names.iter().zip(uses).map(column).collect();
         let has = |own| names.iter().any(|name| are_same(name, own));
         self.is_export = wording.is_none() && (has(CONTACT_GROUPS) || has(OPT_OUT_SCOPE));
-        let reads_back = self.are_all_kept && has(CONTACT_GROUPS);
         for column in self.columns.iter_mut().filter(|_| self.is_export) {
-            // A stored label or status, such as `Blocked` or `subscribed`, is no new answer.
-            column.consent.take_if(|kind| {
-                are_same(&column.name, "label") || (reads_back && !kind.is_certain())
-            });
+            // A stored label, such as `Blocked`, is no new answer.
+            column.consent.take_if(|_| are_same(&column.name, "label"));
         }
         only.note_columns(&names);
         for name in only.columns() {
@@ -139,6 +145,12 @@ impl Columns {
     ) -> impl Iterator<Item = (&'r Column, &'r str)> + Clone {
         let texts = cells(row).map(|(_, text)| text.trim());
         self.columns.iter().zip(texts)
+    }
+
+    /// Returns the cells of the adopted row as they are judged.
+    pub(super) fn judged_cells<'r>(&'r self, row: &'r RowContent) -> Vec<Cell<'r>> {
+        let cells = self.with_cells(row);
+        cells.map(|(column, text)| column.cell(text)).collect()
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {

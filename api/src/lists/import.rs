@@ -1,30 +1,24 @@
 //! What the imports of contacts and opt-outs share: they count their rows, and name the refused
 //! ones and the ignored columns.
 
-use zajil_actors::batch::{NewRow, RefusedRow, RowErrors, RowSource};
+use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::address::Address;
-use zajil_model::column::{Filter, declines_offers};
-use zajil_model::phone::{Country, Phone};
+use zajil_model::column::Filter;
+use zajil_model::column::consent::{Answers, AskedColumns, ImportTag, Wanted};
+use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
 use super::columns::{cells, note_name};
-use super::consent::Wanted;
-use super::rows::{RowReader, refused_list};
+use super::rows::{ImportedConsent, RowReader, refused_list};
 use super::show_refused_row;
 use super::source::ListSource;
 use crate::error::ApiError;
 
 /// Number of refused rows that a response shows.
 const SHOWN_REFUSALS: usize = 100;
-
-#[derive(Clone, Copy)]
-pub(crate) enum Subject {
-    Contacts,
-    OptOuts(OptOutScope),
-}
 
 /// A preview has its own route and is no parameter, which an older node would ignore.
 #[derive(Clone, Copy)]
@@ -37,48 +31,51 @@ pub(crate) struct Import {
     pub(crate) result: Imported,
     pub(crate) reader: RowReader,
     pub(crate) reads: fn(&str) -> bool,
-    columns: Vec<String>,
-    /// The people for whom rows of contacts have said no, until the caller takes them.
-    pub(crate) declined: Vec<Address>,
-    pub(crate) declining_rows: Vec<DecliningRow>,
-}
-
-/// A row of contacts that is left out, and has a no in one of its cells.
-pub(crate) struct DecliningRow {
-    pub(crate) phone: Phone,
-    /// False if the no only answers a question, such as `May we call you?`.
-    pub(crate) opts_out: bool,
-    pub(crate) cells: Vec<(String, String)>,
+    /// All columns of the rows so far, except for that of the phone numbers.
+    pub(crate) columns: Vec<String>,
+    /// The cells of the last row, if the filter has left it out.
+    pub(crate) left_out_cells: Vec<(String, String)>,
 }
 
 impl Import {
-    /// `reads` returns whether the caller uses the column with a name.
-    pub(crate) fn new(
-        subject: Subject,
+    /// `asked` includes the decisions of this import.
+    pub(crate) fn of_contacts(
         country: Option<Country>,
         filter: Filter,
-        reads: fn(&str) -> bool,
+        import: ImportTag,
+        asked: AskedColumns,
     ) -> Self {
-        let mut reader = RowReader::new(country, filter);
-        reader.consent.wanted = match subject {
-            Subject::Contacts => Wanted::Contacts,
-            Subject::OptOuts(scope) => Wanted::OptedOut(scope),
-        };
-        Self {
-            result: Imported::default(),
-            reader,
-            reads,
-            columns: Vec::new(),
-            declined: Vec::new(),
-            declining_rows: Vec::new(),
-        }
+        // The caller names the columns that it does not use.
+        let mut this = Self::new(Wanted::Contacts, country, filter, |_| true);
+        this.reader.imported = Some(ImportedConsent {
+            import,
+            last_row: None,
+            stop_mark: None,
+        });
+        this.reader.columns.declared.clone_from(&asked);
+        this.reader.tally.survey.asked = asked;
+        this
     }
 
-    /// Counts a row, and returns what `convert` makes of it unless it is refused or left out.
+    pub(crate) fn of_opt_outs(
+        scope: OptOutScope,
+        country: Option<Country>,
+        filter: Filter,
+    ) -> Self {
+        Self::new(Wanted::OptedOut(scope), country, filter, |_| false)
+    }
+
+    /// Returns the person of the last row and their answers, even if the row was not taken.
+    pub(crate) fn take_answers(&mut self) -> Option<(Address, Answers)> {
+        self.reader.imported.as_mut()?.last_row.take()
+    }
+
+    /// Counts a row, and returns what `convert` makes of it unless it is refused or left out. In an
+    /// import of contacts, `convert` also gets the answers of the row.
     pub(crate) fn read<T>(
         &mut self,
         row: Row,
-        convert: impl FnOnce(NewRow) -> Result<T, RowErrors>,
+        convert: impl FnOnce(NewRow, Option<&Answers>) -> Result<T, RowErrors>,
     ) -> Option<T> {
         for (at, (name, _)) in row.content.iter().flat_map(cells).enumerate() {
             // Nearly all rows have the columns of the first, which saves the search.
@@ -88,15 +85,13 @@ impl Import {
         }
         let (number, read) = (row.number, self.reader.read(row));
         self.result.rows += 1;
-        if let Some((person, _)) = &read.source.says_no
-            && self.reader.consent.wanted == Wanted::Contacts
-        {
-            self.declined.push(person.clone());
-        }
-        let errors = match read.row.and_then(convert) {
+        self.left_out_cells.clear();
+        let last_row = self.reader.imported.iter().flat_map(|own| &own.last_row);
+        let answers = last_row.map(|(_, answers)| answers).next();
+        let errors = match read.row.and_then(|row| convert(row, answers)) {
             Ok(row) => return Some(row),
             Err(_) if read.source.is_left_out => {
-                self.note_left_out(read.source);
+                self.left_out_cells = read.source.cells;
                 return None;
             }
             Err(errors) => errors,
@@ -129,38 +124,40 @@ impl Import {
             mut columns,
             ..
         } = self;
-        let used = [&reader.code_columns, &reader.consent.columns];
+        let used = [&reader.code_columns, &reader.tally.columns];
         let is_read = |name: &String| reads(name) && !result.ignored_columns.contains(name);
         columns.retain(|name| !is_read(name) && !used.iter().any(|names| names.contains(name)));
         let mut warnings = list.warnings();
         warnings.extend(reader.warnings().chain(ignored_columns_warning(&columns)));
+        warnings.extend(reader.imported.and_then(|imported| imported.stop_mark));
         if result.rows == 0 {
             warnings.push(problem::nothing_imported());
         }
         let result = Imported {
             hidden: list.hidden(),
-            left_out: reader.consent.left_out,
-            consent_columns: reader.consent.columns,
+            left_out: reader.tally.left_out,
+            consent_columns: reader.tally.columns,
             ignored_columns: columns,
             ..result
         };
         Ok((result, warnings))
     }
 
-    fn note_left_out(&mut self, source: RowSource) {
-        let (opts_out, cells) = (source.says_no.is_some(), source.cells);
-        if self.reader.consent.wanted == Wanted::Contacts
-            && let Some(phone) = self.reader.last_phone
-            && (opts_out
-                || cells
-                    .iter()
-                    .any(|(name, text)| declines_offers(name, text.trim())))
-        {
-            self.declining_rows.push(DecliningRow {
-                phone,
-                opts_out,
-                cells,
-            });
+    /// `reads` returns whether the caller uses the column with a name.
+    fn new(
+        wanted: Wanted,
+        country: Option<Country>,
+        filter: Filter,
+        reads: fn(&str) -> bool,
+    ) -> Self {
+        let mut reader = RowReader::new(country, filter);
+        reader.tally.wanted = wanted;
+        Self {
+            result: Imported::default(),
+            reader,
+            reads,
+            columns: Vec::new(),
+            left_out_cells: Vec::new(),
         }
     }
 }

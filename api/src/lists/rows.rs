@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
-use zajil_actors::directory::Contact;
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::validate::field;
 use zajil_lists::limits::MAX_COLUMNS;
@@ -12,19 +11,22 @@ use zajil_lists::{
     CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending, quoted,
 };
 use zajil_model::address::Address;
+use zajil_model::column::consent::Wanted;
 use zajil_model::column::{ConsentColumn, Filter};
-use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 use zajil_model::time::Timestamp;
 
 use super::columns::{Column, Columns, note_name};
-use super::consent::{ConsentCheck, Objection, Wanted};
 use super::recipient;
+use super::tally::Tally;
 use crate::error::ApiError;
 
-mod unreadable;
+mod consent;
+mod copies;
+
+pub(super) use consent::ImportedConsent;
 
 /// Column for the text of a refused row that cannot be split into cells.
 const WHOLE_ROW: &str = "unreadable_row";
@@ -55,15 +57,15 @@ pub(crate) struct RowReader {
     pub(crate) only: Filter,
     /// Whether the columns of contacts have been adopted.
     has_contacts: bool,
-    /// The phone number of the last row, also if that was left out.
-    pub(super) last_phone: Option<Phone>,
+    /// Only in an import of contacts.
+    pub(super) imported: Option<ImportedConsent>,
     /// A column that may name the countries of numbers which were read as those of `country`.
     ignored_countries: Option<String>,
     /// The first recipient whose digits are also a mobile number abroad, and that number.
     two_readings: Option<(Phone, Phone)>,
     /// Columns from which a calling code was taken.
     pub(super) code_columns: Vec<String>,
-    pub(crate) consent: ConsentCheck,
+    pub(crate) tally: Tally,
     /// `None` for a list that comes with its request.
     pub(crate) origin: Option<ListOrigin>,
     /// Number of rows in which a placeholder gets no text, by column.
@@ -84,9 +86,7 @@ impl RowReader {
         let variables = Vec::from_iter(text.variables.iter().map(|(name, _)| name.as_str()));
         reader.columns.unfilled = wording.defaults_without_column(&variables);
         reader.wording = Some(wording);
-        if text.purpose() != Purpose::Marketing {
-            reader.consent.wanted = Wanted::ForService;
-        }
+        reader.tally.wanted = Wanted::for_purpose(text.purpose());
         reader
     }
 
@@ -146,7 +146,7 @@ impl RowReader {
         countries
             .chain(empty.map(|(column, rows)| problem::empty_cells(column, rows)))
             .chain(abroad)
-            .chain(self.consent.warnings())
+            .chain(self.tally.warnings())
             .chain(self.only.warnings())
             .chain(self.unmatched_names())
     }
@@ -158,7 +158,7 @@ impl RowReader {
         }
         let mut warnings = self
             .only
-            .unmet_conditions(&|name| quoted(self.consent.survey.values_of(name)));
+            .unmet_conditions(&|name| quoted(self.tally.survey.values_of(name)));
         let unfilled = self
             .columns
             .unfilled
@@ -173,10 +173,7 @@ impl RowReader {
         self.columns
             .adopt(row, self.wording.as_ref(), &mut self.only);
         let (mut errors, recipient) = (self.faulty_cells(row), self.recipient(row));
-        self.last_phone = recipient.as_ref().ok().and_then(Address::phone);
-        if let Some(objection) = self.check_consent(row, recipient.as_ref().ok(), source) {
-            errors.extend(objection.errors);
-        }
+        errors.extend(self.judge(row, recipient.as_ref().ok(), source));
         errors.extend(self.ignored_instruction(row));
         // A batch sends its rows in order, so a row cannot have its own time of sending. If the
         // field were ignored, the message would be sent too early.
@@ -189,41 +186,6 @@ impl RowReader {
             Err(error) => errors.push(error.in_field("recipient")),
         }
         Err(errors)
-    }
-
-    /// Judges the adopted row by its own cells.
-    fn check_consent(
-        &mut self,
-        row: &RowContent,
-        recipient: Option<&Address>,
-        source: &mut RowSource,
-    ) -> Option<Objection> {
-        let cells = self.columns.with_cells(row);
-        let named = cells
-            .clone()
-            .map(|(column, text)| (column.name.as_str(), text));
-        // A preview shows values, so those of an erased person stay out.
-        let is_in_filter = if recipient.is_some_and(|recipient| self.is_erased(recipient)) {
-            self.only.clone().takes(named)
-        } else {
-            self.consent.survey.add(cells.clone());
-            self.consent.survey.count(named.clone(), &self.only);
-            self.only.takes(named)
-        };
-        source.is_not_in_filter = !is_in_filter;
-        let (objection, no) = self
-            .consent
-            .check(cells, &self.only, is_in_filter, recipient);
-        // A row of an earlier batch brings the no of its person's other rows, unless `only` takes a no.
-        let takes_no = |(column, _): (&Column, _)| column.is_decided("no", &self.only);
-        let earlier = source
-            .says_no
-            .take()
-            .filter(|_| !self.columns.with_cells(row).any(takes_no));
-        let no = no.max(earlier.map(|(_, scope)| scope));
-        source.says_no = no.and_then(|scope| Some((recipient?.clone(), scope)));
-        source.is_left_out = objection.as_ref().is_some_and(Objection::is_left_out);
-        objection
     }
 
     fn is_erased(&self, address: &Address) -> bool {
@@ -263,7 +225,7 @@ impl RowReader {
 
     /// People also opt out under addresses that a list of recipients may not have.
     fn address(&self, text: &str) -> Result<Address, Problem> {
-        if !self.consent.wants_opt_outs() {
+        if !self.tally.wanted.is_opted_out() {
             return field::read_address(text, self.country);
         }
         field::read_chat(text, self.country).or_else(|error| {
@@ -309,51 +271,9 @@ impl RowReader {
         Some(problem.at(name))
     }
 
-    /// Applies the filter to a contact before it becomes a row, for which [`Self::check_copy`] does
-    /// the rest. `columns` are those of all contacts.
-    pub(crate) fn takes_contact(&mut self, contact: &Contact, columns: &[String]) -> bool {
-        if !std::mem::replace(&mut self.has_contacts, true) {
-            let header = RowContent {
-                variables: Vec::from_iter(columns.iter().map(|name| (name.clone(), String::new()))),
-                ..RowContent::default()
-            };
-            self.columns
-                .adopt(&header, self.wording.as_ref(), &mut self.only);
-        }
-        let is_in_filter = self.only.takes(contact.cells());
-        if !is_in_filter {
-            self.consent.survey.count(contact.cells(), &self.only);
-            self.consent.count_not_in_filter();
-        }
-        is_in_filter
-    }
-
     /// Returns the columns of the last row, also if that was left out.
     pub(crate) fn column_names(&self) -> Vec<String> {
         self.columns.names().map(str::to_owned).collect()
-    }
-
-    /// Checks a row of an audience, whose recipient is read already. Its consent may have been enough
-    /// for a service message, but not be for marketing.
-    pub(crate) fn check_copy(&mut self, copy: &mut UploadRow) {
-        let Ok(row) = &mut copy.row else { return };
-        let mut content = RowContent {
-            variables: std::mem::take(&mut row.variables),
-            ..RowContent::default()
-        };
-        self.columns
-            .adopt(&content, self.wording.as_ref(), &mut self.only);
-        if let Some(objection) =
-            self.check_consent(&content, Some(&row.recipient), &mut copy.source)
-        {
-            (content.recipient, content.client_ref) =
-                (row.recipient.to_string(), row.client_ref.take());
-            (copy.source.fields, copy.source.cells) = cells(content);
-            copy.row = Err(objection.errors);
-        } else {
-            self.count_empty_values(&content);
-            row.variables = content.variables;
-        }
     }
 
     fn count_empty_values(&mut self, row: &RowContent) {

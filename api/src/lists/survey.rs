@@ -2,6 +2,7 @@
 //! for a filter.
 
 use zajil_lists::limits::MAX_COLUMNS;
+use zajil_model::column::consent::{ANSWERS_COLUMN, AskedColumns, Meaning, Wanted};
 use zajil_model::column::{ColumnValues, Consent, ConsentColumn, Filter, ValueCounts};
 use zajil_model::template::ColumnUse;
 
@@ -15,6 +16,10 @@ pub(crate) struct Survey {
     /// The columns of the filter, or with `counts_all` every column.
     pub(crate) counts: ValueCounts,
     pub(crate) counts_all: bool,
+    /// What the account's imports have asked about. Empty for a campaign's own list.
+    pub(crate) asked: AskedColumns,
+    /// Whether an audience has had a row of an earlier batch, which may come from a list.
+    pub(super) has_rows_of_batches: bool,
 }
 
 #[derive(Debug)]
@@ -22,12 +27,15 @@ pub(super) struct SurveyedColumn {
     pub(super) name: String,
     pub(super) values: ColumnValues,
     pub(super) consent: ConsentColumn,
+    pub(super) is_declared: bool,
 }
 
 impl Survey {
     pub(super) fn add<'r>(&mut self, cells: impl Iterator<Item = (&'r Column, &'r str)>) {
         let is_surveyed = |(column, _): &(&Column, &str)| {
-            !column.has_conditions && column.consent.is_some() && column.usage == ColumnUse::Unused
+            !column.has_conditions
+                && column.consent.is_some_and(|kind| !kind.has_answers())
+                && column.usage == ColumnUse::Unused
         };
         for (usual_place, (column, text)) in cells.filter(is_surveyed).enumerate() {
             if let Some(surveyed) = self.find(usual_place, column) {
@@ -41,8 +49,33 @@ impl Survey {
         cells: impl Iterator<Item = (&'r str, &'r str)>,
         only: &Filter,
     ) {
-        let is_counted = |name: &str| self.counts_all || only.columns().any(|own| own == name);
+        let is_counted = |name: &str| {
+            (self.counts_all && name != ANSWERS_COLUMN) || only.columns().any(|own| own == name)
+        };
         self.counts.add(cells.filter(|(name, _)| is_counted(name)));
+    }
+
+    /// Returns whether to warn that a column may be about consent. An import asks until the sender
+    /// has decided, and a campaign does not ask again.
+    pub(super) fn doubts(&self, column: &SurveyedColumn, wanted: Wanted) -> bool {
+        let is_settled = match self.asked.meaning(&column.name) {
+            None => false,
+            Some(Meaning::NotConsent) => true,
+            Some(Meaning::Undecided) => wanted.is_for_batch(),
+            // Only an import reads such a column as consent, and a list has passed through none.
+            Some(Meaning::Consent(_)) => !self.has_rows_of_batches,
+        };
+        !is_settled && column.is_ignored(wanted)
+    }
+
+    /// Returns the columns in which a row has had a text.
+    pub(crate) fn filled_columns(&self) -> impl Iterator<Item = &str> {
+        let is_filled = |column: &&SurveyedColumn| {
+            let mut values = column.values.first().iter();
+            values.any(|value| !value.is_empty())
+        };
+        let filled = self.columns.iter().filter(is_filled);
+        filled.map(|column| column.name.as_str())
     }
 
     /// Returns the first values of a counted column.
@@ -66,6 +99,7 @@ impl Survey {
                 name: column.name.clone(),
                 values: ColumnValues::default(),
                 consent: column.consent?,
+                is_declared: !column.declared_yes.is_empty(),
             });
         }
         self.columns.get_mut(place)
@@ -73,21 +107,17 @@ impl Survey {
 }
 
 impl SurveyedColumn {
-    /// Returns whether the column looks like consent, but has cells without an effect. `effect`
-    /// returns what a cell means for this list.
-    pub(super) fn is_ignored(
-        &self,
-        effect: impl Fn(ConsentColumn, &str) -> Option<Consent>,
-    ) -> bool {
+    /// Returns whether the column looks like consent, but has cells without an effect.
+    pub(super) fn is_ignored(&self, wanted: Wanted) -> bool {
         let kind = self.consent;
+        let effect = |value: &str| wanted.effect(kind.read(value)?);
         let mut values = self.values.first().iter();
-        let has_unread = values.any(|value| !value.is_empty() && effect(kind, value).is_none());
+        let has_unread = values.any(|value| !value.is_empty() && effect(value).is_none());
         // A tag that leaves its row out does not turn the other tags into answers.
-        let counts = |value: &str| effect(kind, value) != Some(Consent::Denied);
+        let counts = |value: &str| effect(value) != Some(Consent::Denied);
         // A service batch does not obey a mark such as `Blocked`, however the column looks.
-        let is_passed_mark = |value: &String| {
-            kind.read(value) == Some(Consent::Stopped) && effect(kind, value).is_none()
-        };
+        let is_passed_mark =
+            |value: &String| kind.read(value) == Some(Consent::Stopped) && effect(value).is_none();
         has_unread
             && (kind.is_certain()
                 || self.values.first().iter().any(is_passed_mark)

@@ -10,6 +10,7 @@ use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_lists::ListOptions;
 use zajil_model::column::Filter;
 use zajil_model::column::are_same;
+use zajil_model::column::consent::Answers;
 use zajil_model::phone::Country;
 use zajil_model::suppression::{Consent, OptOutRequest, OptOutScope};
 
@@ -19,7 +20,7 @@ use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::{Call, Context};
 use crate::error::Answer;
-use crate::lists::import::{Import, Mode, Subject};
+use crate::lists::import::{Import, Mode};
 use crate::lists::source::ListSource;
 use crate::lists::{filter, list_options};
 
@@ -90,12 +91,12 @@ async fn run(
     let country = country.or(default_country(call).await?);
     let scope = scope.unwrap_or_default();
     let mut list = ListSource::open(call, call.upload(), options).await?;
-    let mut import = Import::new(Subject::OptOuts(scope), country, only, |_| false);
+    let mut import = Import::of_opt_outs(scope, country, only);
     let (mut group, mut seen) = (Group::default(), HashSet::new());
     let mut is_export = false;
     while let Some(block) = list.next_block().await? {
         for row in block {
-            let read = |row: NewRow| {
+            let read = |row: NewRow, _: Option<&Answers>| {
                 let exported = ExportedRow::read(&row)?;
                 let recipient =
                     storable(row.recipient).map_err(|rule| vec![rule.in_field("recipient")])?;

@@ -95,37 +95,15 @@ async fn lists_as_people_save_them_give_the_same_columns() {
 }
 
 #[tokio::test]
-async fn later_no_leaves_no_earlier_yes() {
-    for (column, yes, query, later, no, left) in [
-        ("Opt-in", "yes", "", "Opt-in", "no", json!({})),
-        ("Status", "subscribed", "", "Opt-in", "no", json!({})),
-        ("Status", "active", "", "Status", "unsubscribed", json!({})),
-        (
-            "Call?",
-            "Yes",
-            "?only=Call%3DYes",
-            "Call?",
-            "No",
-            json!({"Call?": "No"}),
-        ),
-    ] {
-        let server = TestServer::new().await;
-        import(
-            &server,
-            "",
-            &format!("phone,name,{column}\n+966501110001,Ann,{yes}"),
-        )
-        .await;
+async fn no_that_the_filter_leaves_out_replaces_an_earlier_yes() {
+    let server = TestServer::new().await;
+    import(&server, "", "phone,name,Call?\n+966501110001,Ann,Yes").await;
 
-        import(
-            &server,
-            query,
-            &format!("phone,City,{later}\n+966501110001,Abha,{no}"),
-        )
-        .await;
+    let later = "phone,City,Call?\n+966501110001,Abha,No\n+966501110002,Abha,No";
+    import(&server, "?only=Call%3DYes", later).await;
 
-        assert_eq!(columns(&server, "Ann").await, left, "{column} {later}");
-    }
+    assert_eq!(columns(&server, "Ann").await, json!({"Call?": "No"}));
+    assert_eq!(server.get("/contacts").await.data()["total"], 1);
 }
 
 #[tokio::test]
@@ -241,21 +219,4 @@ async fn status_in_an_export_is_no_new_answer() {
     assert_eq!([&counts["declined"], &counts["agreed_again"]], [0, 0]);
     assert!(again.has_cause("contact_cell_says_stop"));
     assert_eq!(with_consent.data()["contacts"]["declined"], 1);
-}
-
-#[tokio::test]
-async fn second_row_of_a_person_gets_a_warning() {
-    let server = TestServer::new().await;
-
-    let done = import(
-        &server,
-        "",
-        "phone,City\n+966501110001,Abha\n+966501110001,Taif",
-    )
-    .await;
-
-    assert_eq!(
-        done.cause("contact_repeated")["values"]["phone"],
-        "+966501110001"
-    );
 }

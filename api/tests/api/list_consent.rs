@@ -5,7 +5,10 @@ use serde_json::{Value, json};
 use crate::lists::{batch, preview, send, texts, upload};
 use crate::support::{TestResponse, TestServer};
 
+mod asked;
+mod contacts;
 mod cuts;
+mod groups;
 mod imports;
 mod stored;
 
@@ -193,19 +196,22 @@ async fn null_is_no_consent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn imports_take_opposite_rows_of_one_export() {
+async fn export_gives_all_its_contacts_and_only_its_opt_outs() {
     let server = TestServer::new().await;
-    for (path, phone, ignored) in [
-        ("/contacts", "966501110021", json!([])),
-        ("/suppressions", "966501110022", json!(["Name"])),
+    for (path, expected, ignored) in [
+        ("/suppressions", [1, 1, 2], json!(["Name"])),
+        ("/contacts", [4, 0, 0], json!([])),
     ] {
         let imported = send(&server, &format!("{path}/import"), "text/csv", EXPORT)
             .await
             .data();
 
-        assert_eq!(counts(&imported), [1, 1, 2], "{path}");
+        assert_eq!(counts(&imported), expected, "{path}");
         assert_eq!(imported["ignored_columns"], ignored);
-        assert!(server.get(path).await.text.contains(phone), "{path}");
+        assert!(
+            server.get(path).await.text.contains("966501110022"),
+            "{path}"
+        );
     }
 }
 

@@ -136,7 +136,6 @@ async fn import_of_contacts_takes_several_conditions() {
     let unknown = send(&server, "/contacts/import?only=City%3D", "text/csv", FORM).await;
 
     assert_eq!(imported.data()["added"], 2);
-    assert_eq!(imported.data()["contacts"]["declined"], 1);
     assert_eq!(unknown.field_causes(), ["only: condition_column_unknown"]);
 }
 

@@ -14,6 +14,7 @@ mod batch_rules;
 mod batches;
 mod calls;
 mod channel_templates;
+mod contact_changes;
 mod contact_columns;
 mod contact_filters;
 mod contacts;

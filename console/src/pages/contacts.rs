@@ -8,8 +8,8 @@ pub(crate) mod selection;
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::contacts::{
-    AddToContactGroup, Contact, ContactChange, ContactGroup, ContactSelection, CreateContact,
-    DeleteContact, ExportContacts, GetContact, ListContactGroups, NewContact,
+    AddToContactGroup, Contact, ContactAnswer, ContactChange, ContactGroup, ContactSelection,
+    CreateContact, DeleteContact, ExportContacts, GetContact, ListContactGroups, NewContact,
     RemoveFromContactGroup, UpdateContact,
 };
 
@@ -135,6 +135,18 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     let call = DeleteContact::call(&visit.id);
     visit.submit(call, "delete", LIST).await
+}
+
+impl ContactPage<'_> {
+    fn question(&self, answer: &ContactAnswer) -> String {
+        match answer.question.split_once(':') {
+            Some((_, column)) => self.visit.translate_with("Earlier value in “{}”", column),
+            None => self
+                .visit
+                .word("consent_question", &answer.question)
+                .to_owned(),
+        }
+    }
 }
 
 impl ListPage<'_> {

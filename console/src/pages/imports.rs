@@ -1,12 +1,14 @@
 //! The import of contacts or opt-outs, with a preview that follows each choice.
 
+mod consent;
+
 use askama::Template;
 use zajil_client::{Client, Reply};
 use zajil_contract::accounts::GetAccount;
 use zajil_contract::causes::code;
 use zajil_contract::contacts::{
-    ContactGroup, ContactGroupName, CreateContactGroup, ImportContacts, ListContactGroups,
-    PreviewContactImport,
+    ChangedColumn, ContactGroup, ContactGroupName, CreateContactGroup, ImportContacts,
+    ListContactGroups, PreviewContactImport,
 };
 use zajil_contract::lists::Imported;
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
@@ -56,6 +58,8 @@ pub(crate) async fn preview_contacts(visit: &Visit) -> Outcome {
         .group_id(visit.form.optional("group_id"))
         .date_order(choice(visit, "date_order"))
         .skip_columns(skipped_columns(visit))
+        .consent(consent::declared(visit))
+        .only(consent::ignored(visit))
         .update_names(visit.form.has("update_names"));
     preview(visit, call).await
 }
@@ -74,6 +78,8 @@ pub(crate) async fn contacts(visit: &Visit) -> Outcome {
         .group_id(group)
         .date_order(choice(visit, "date_order"))
         .skip_columns(skipped_columns(visit))
+        .consent(consent::declared(visit))
+        .only(consent::ignored(visit))
         .update_names(visit.form.has("update_names"));
     import(visit, call, "/console/contacts").await
 }
@@ -86,6 +92,10 @@ pub(crate) async fn opt_outs(visit: &Visit) -> Outcome {
 impl ImportPage<'_> {
     fn has_contacts(&self) -> bool {
         self.visit.path().starts_with("/console/contacts")
+    }
+
+    const fn has_failed(&self) -> bool {
+        matches!(self.preview, Some(Err(_)))
     }
 
     fn has_ambiguous_dates(&self) -> bool {
@@ -139,6 +149,14 @@ impl ImportPage<'_> {
         all.into_iter()
             .map(|name| (name, !skipped.contains(&name)))
             .collect()
+    }
+
+    /// One choice for each column that is or may be about consent.
+    fn consent_fields(&self) -> Vec<(String, Field)> {
+        let replies = self.preview.iter().flatten();
+        let contacts = replies.filter_map(|reply| reply.data.contacts.as_ref());
+        let columns = Vec::from_iter(contacts.flat_map(|contacts| &contacts.answer_columns));
+        consent::fields(self.visit, columns)
     }
 
     /// The names among which an error of the list asks to choose.
@@ -211,6 +229,12 @@ fn skipped_columns(visit: &Visit) -> Vec<&str> {
     let (mut offered, kept) = (offered_columns(visit), visit.form.all("kept"));
     offered.retain(|name| !kept.contains(name));
     offered
+}
+
+fn changed_columns(rows: &Imported) -> &[ChangedColumn] {
+    rows.contacts
+        .as_ref()
+        .map_or(&[], |contacts| &contacts.changed_columns)
 }
 
 fn kept_columns(rows: &Imported) -> &[String] {

@@ -34,9 +34,12 @@ struct DoubtfulPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    // The list has no filter, but a person has their opt-outs.
+    // The list has no search, but a person has their opt-outs.
     let (page, is_unreadable) = match visit.form.optional("search") {
-        None => (visit.list(ListSuppressions::call()).await?, false),
+        None => {
+            let call = ListSuppressions::call().source(visit.form.optional("source"));
+            (visit.list(call).await?, false)
+        }
         Some(address) => {
             let call = GetPerson::call(address).country(visit.form.optional("country"));
             let person = visit.api().find(call.per_page(1)).await?;

@@ -31,7 +31,7 @@ impl Columns {
     pub const MAX_NAME: usize = 255;
 
     /// Maximum number of different names in an account. An export adds four columns, and a list can
-    /// have 200, so every export can be imported again. Shops and address books export about 100.
+    /// have 200 beside the one with answers about consent, so every export can be imported again. Shops and address books export about 100.
     pub const MAX_NAMES: usize = 196;
 
     pub fn with_capacity(bytes: usize) -> Self {

@@ -5,8 +5,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::consent::says_yes;
 use super::filter::bound::Bound;
-use super::{are_same, items, plain, says_yes};
+use super::{are_same, items, plain};
 use crate::invisible::is_invisible;
 use crate::problem::{self, Problem};
 
@@ -128,6 +129,10 @@ impl Condition {
         !sign.is_empty() && column.ends_with(sign) && signs(column) > signs(&self.column)
     }
 
+    pub fn takes_any_value(&self) -> bool {
+        self.operator == Operator::Is && self.value == ANY
+    }
+
     pub(super) fn asks_for_yes(&self) -> bool {
         says_yes(&self.value)
     }
@@ -170,7 +175,7 @@ fn without_zero_cents(value: &str) -> &str {
         .unwrap_or(value)
 }
 
-fn is_same_value(one: &str, other: &str) -> bool {
+pub(super) fn is_same_value(one: &str, other: &str) -> bool {
     one == other || comparable(one).eq(comparable(other))
 }
 

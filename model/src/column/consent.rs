@@ -1,13 +1,29 @@
 //! Columns that say whether a person wants messages, as the exports of other tools have them.
+//!
+//! This file reads one cell, and [`judge`] decides about a whole row.
 
 use super::consent_words::{
     ACTIVE, AROUND_STOP_MARKS, BLOCKED, DECLINED, FIELDS, MARKETING, MEDIA, NO, OPT_IN, OPT_OUT,
     QUALIFIERS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
-use super::{ContactColumn, is_question, items, key};
-use crate::message::Purpose;
+use super::{ContactColumn, is_question, items, key, letters};
 use crate::suppression::OptOutScope;
+
+mod answer;
+mod answers;
+mod asked;
+mod judgement;
+mod question;
+mod row;
+mod statement;
+
+pub use answer::{Answer, ImportTag, Reply};
+pub use answers::{ANSWERS_COLUMN, Answers};
+pub use asked::{AskedColumns, Meaning};
+pub use judgement::{Judgement, Reason, Verdict, judge, obeyed_reading};
+pub use question::Question;
+pub use row::{Cell, Row, Wanted};
 
 /// A longer name is no label or question of a form. Each JSON row can have new names to search.
 const MAX_NAME_BYTES: usize = 512;
@@ -59,8 +75,21 @@ pub enum Consent {
     Denied,
 }
 
+impl Consent {
+    /// Returns the messages to which it says no.
+    const fn refusal(self, is_for_marketing: bool) -> Option<OptOutScope> {
+        match self {
+            Self::Denied if !is_for_marketing => Some(OptOutScope::All),
+            Self::Denied | Self::Stopped => Some(OptOutScope::Marketing),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
+    /// The column [`ANSWERS_COLUMN`], whose cells list several answers.
+    Answers,
     OptIn,
     OptOut,
     /// As in `Unsubscribed at`.
@@ -80,7 +109,9 @@ impl ConsentColumn {
         // Salesforce puts `__` between a field's own name, its package and its suffix.
         let is_stop = || name.split("__").any(is_name_of_stop_flag);
         let (name, qualifiers) = (key(name), [&*MARKETING, &*QUALIFIERS]);
-        let kind = if OPT_OUT.stands_among(&name, &qualifiers) {
+        let kind = if name.chars().eq(letters(ANSWERS_COLUMN)) {
+            Kind::Answers
+        } else if OPT_OUT.stands_among(&name, &qualifiers) {
             Kind::OptOut
         } else if OPT_OUT.stands_among(&name, &[&MARKETING, &QUALIFIERS, &TIMES]) {
             Kind::OptOutTime
@@ -120,34 +151,19 @@ impl ConsentColumn {
         (column.is_certain() || !is_shown).then_some(column)
     }
 
-    /// Whether a cell answers for WhatsApp itself, so that answers about SMS do not count.
-    pub fn answers_for_whatsapp(self, cell: &str) -> bool {
-        self.medium == Some(Medium::WhatsApp)
-            && !cell.is_empty()
-            && matches!(
-                self.read(cell),
-                Some(Consent::Dated | Consent::Given | Consent::Denied)
-            )
-    }
-
     /// Returns the messages to which a cell says no.
     pub fn refusal(self, cell: &str) -> Option<OptOutScope> {
-        match self.read(cell)? {
-            Consent::Denied if !self.is_for_marketing => Some(OptOutScope::All),
-            Consent::Denied | Consent::Stopped => Some(OptOutScope::Marketing),
-            _ => None,
-        }
+        self.read(cell)?.refusal(self.is_for_marketing)
     }
 
     /// Whether the name alone shows that the column is about consent.
     pub const fn is_certain(self) -> bool {
-        matches!(self.kind, Kind::OptIn | Kind::OptOut | Kind::OptOutTime)
+        !matches!(self.kind, Kind::Status | Kind::Stop | Kind::Other)
     }
 
-    /// Whether a cell takes an earlier no back. A "no" under `Unsubscribed` is the default of many
-    /// tools, and a date of consent may be older than the refusal.
-    pub fn is_agreement(self, cell: &str) -> bool {
-        matches!(self.kind, Kind::OptIn | Kind::Status) && self.read(cell) == Some(Consent::Given)
+    /// Whether this is [`ANSWERS_COLUMN`].
+    pub const fn has_answers(self) -> bool {
+        matches!(self.kind, Kind::Answers)
     }
 
     /// Returns `None` if the cell says nothing about consent.
@@ -161,6 +177,7 @@ impl ConsentColumn {
         let answer = yes_or_no(cell, &word).or_else(|| is_date(cell).then_some(true));
         let is_ticked = || answer == Some(true) || word == "x" || says_stop(cell);
         Some(match self.kind {
+            Kind::Answers => return None,
             Kind::Stop if answer == Some(false) || cell.is_empty() || is_null(cell) => {
                 Consent::Probable
             }
@@ -192,30 +209,18 @@ pub fn is_consent(name: &str) -> bool {
     ConsentColumn::named(name).is_some_and(ConsentColumn::is_certain)
 }
 
-/// Returns whether the cells of a row say no to messages with this purpose.
-pub fn forbids(cells: &[(ConsentColumn, &str)], purpose: Purpose) -> bool {
-    let ignores_sms = cells
-        .iter()
-        .any(|(column, cell)| column.answers_for_whatsapp(cell));
-    cells
-        .iter()
-        .filter(|(column, _)| !ignores_sms || column.medium != Some(Medium::Sms))
-        .filter_map(|(column, cell)| column.refusal(cell))
-        .any(|scope| scope.suppresses(purpose))
-}
-
 /// Returns whether a cell of any column, such as `Reason`, points to an opt-out.
-pub fn says_stop(cell: &str) -> bool {
+pub(super) fn says_stop(cell: &str) -> bool {
     BLOCKED.has(&key(cell)) || has_stop_mark(cell)
 }
 
 /// Returns whether a cell begins with yes, as the answer `Yes, please` does.
-pub fn says_yes(cell: &str) -> bool {
+pub(super) fn says_yes(cell: &str) -> bool {
     first_answer(cell) == Some(true)
 }
 
 /// Returns whether a cell begins with no, as the answer `No, thanks` does.
-pub fn says_no(cell: &str) -> bool {
+pub(super) fn says_no(cell: &str) -> bool {
     first_answer(cell) == Some(false)
 }
 
@@ -226,13 +231,13 @@ pub fn declines_offers(column: &str, cell: &str) -> bool {
 }
 
 /// Returns whether the name of a column mentions marketing, as `Want offers?` does.
-pub fn names_offers(column: &str) -> bool {
+fn names_offers(column: &str) -> bool {
     MARKETING.occurs_in(&key(column))
 }
 
 /// Returns whether a cell is a date in a column such as `Opted in at`. A batch does not obey such a
 /// column, because its empty cells say nothing.
-pub fn is_date_of_consent(column: &str, cell: &str) -> bool {
+fn is_date_of_consent(column: &str, cell: &str) -> bool {
     column.len() <= MAX_NAME_BYTES
         && is_date(cell)
         && OPT_IN.stands_among(&key(column), &[&MARKETING, &QUALIFIERS, &TIMES])

@@ -24,7 +24,7 @@ pub(super) static OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "opt out, opted out, unsubscribe, unsubscribed, unsub, not subscribed, \
          non-subscribed, never subscribed, not opted in, no consent, consent withdrawn, \
-         consent revoked, no marketing, non-marketing contact, \
+         consent revoked, no marketing, \
          do not contact, don't contact, do not message, do not \
          text, do not SMS, do not WhatsApp, do not send, do not disturb, DNC, DND, blacklist, \
          blacklisted, blocklist, blocklisted, suppressed, no contactar, no molestar, dado de \
@@ -89,7 +89,8 @@ pub(super) static FIELDS: LazyLock<Words> = LazyLock::new(|| {
 /// them, because it is also a part of an address.
 pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "blocked, banned, stopped, block WhatsApp, WhatsApp block, block SMS, block messages, \
+        "blocked, banned, stopped, non-marketing contact, \
+         block WhatsApp, WhatsApp block, block SMS, block messages, \
          block marketing, block broadcast, stop WhatsApp, stop SMS, stop messages, stop marketing, \
          stop promotions, baja, bloqueado, bloqueada, bloquear, bloqué, bloquée, gesperrt, \
          bloccato, geblokkeerd, \
@@ -101,7 +102,7 @@ pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static STOP_MARKS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "stop, stopped, no WhatsApp, no SMS, no messages, no promotions, no offers, descadastrar, \
-         no consent, blocked, غير مشترك, إيقاف الرسائل",
+         no consent, blocked, non-marketing contact, غير مشترك, إيقاف الرسائل",
     )
 });
 

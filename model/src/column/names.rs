@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
+use super::consent::AskedColumns;
 use super::{Columns, key};
 use crate::id::ContactId;
 
@@ -24,6 +25,11 @@ pub struct ColumnNames {
     searched_to: Option<ContactId>,
     /// Lets a compare-and-set tell a search from an earlier one at the same position.
     searches: u64,
+    /// Whether a contact has ever had answers about consent. Stored from format 7 on, like `asked`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_answers: bool,
+    #[serde(default, skip_serializing_if = "AskedColumns::is_empty")]
+    pub asked: AskedColumns,
 }
 
 /// What an account makes of the names in some rows.

@@ -6,6 +6,7 @@ use std::vec;
 use zajil_actors_records::directory::{Contact, ContactScan};
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::column::are_same;
+use zajil_model::column::consent::ANSWERS_COLUMN;
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 
@@ -21,6 +22,8 @@ pub(crate) struct ContactHeader {
     pub(crate) names: Vec<String>,
     /// Columns for which the batch has a default value, which an empty cell would override.
     with_default: Vec<String>,
+    /// Whether every row gets the column with the answers about consent, so that all have the same.
+    has_answers: bool,
 }
 
 #[derive(Debug)]
@@ -36,10 +39,12 @@ impl Batches {
         account: AccountId,
         defaults: &[(String, String)],
     ) -> Result<ContactHeader, StoreError> {
-        let columns = self.0.ports.directory.contact_columns(account).await?;
+        let names = self.0.ports.directory.contact_column_names(account).await?;
+        let (has_answers, columns) = (names.has_answers, names.into_names());
         let has_default =
             |column: &&String| defaults.iter().any(|(name, _)| are_same(name, column));
         Ok(ContactHeader {
+            has_answers,
             with_default: columns.iter().filter(has_default).cloned().collect(),
             names: ["name", "label"]
                 .map(str::to_owned)
@@ -62,6 +67,9 @@ impl ContactHeader {
             }
         }
         variables.retain(|(name, text)| !text.is_empty() || !self.with_default.contains(name));
+        if self.has_answers || !(contact.answers.is_empty() || self.names.is_empty()) {
+            variables.push((ANSWERS_COLUMN.to_owned(), contact.answers.to_string()));
+        }
         NewRow {
             recipient: contact.phone.into(),
             variables,

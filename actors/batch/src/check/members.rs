@@ -6,7 +6,8 @@ use rustc_hash::FxHashMap;
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_actors_records::directory::Contact;
 use zajil_model::batch::check::Standing;
-use zajil_model::column::{ConsentColumn, Filter, Fit, forbids};
+use zajil_model::column::consent::{ANSWERS_COLUMN, Cell, Row, Verdict, Wanted, judge};
+use zajil_model::column::{ConsentColumn, Filter, Fit};
 
 use super::Check;
 use super::findings::Findings;
@@ -38,7 +39,7 @@ impl Check {
             .templates()
             .flat_map(|text| text.column_uses(&names));
         let shown = Vec::from_iter(uses.map(|(place, _)| names[place]));
-        let consent = names.iter().filter_map(|name| {
+        let consent = names.iter().chain([&ANSWERS_COLUMN]).filter_map(|name| {
             let column = ConsentColumn::in_list(name, false, shown.contains(name))?;
             Some(((*name).to_owned(), column))
         });
@@ -97,14 +98,14 @@ impl MemberRules<'_> {
     }
 
     fn standing(&self, contact: &Contact) -> Standing {
-        let undecided = contact
-            .cells()
-            .filter(|(name, text)| !self.filter.decides(name, text));
-        let answers = undecided.filter_map(|(name, text)| Some((*self.consent.get(name)?, text)));
-        if forbids(&Vec::from_iter(answers), self.record.text.purpose()) {
-            Standing::Declined
-        } else {
-            Standing::Member
+        let answers = contact.answers.to_string();
+        let cells = contact.cells().chain([(ANSWERS_COLUMN, answers.as_str())]);
+        let cell = |(name, text)| Cell::plain(name, text, self.consent.get::<str>(name).copied());
+        let cells = Vec::from_iter(cells.map(cell));
+        let wanted = Wanted::for_purpose(self.record.text.purpose());
+        match judge(&Row::new(&cells, &self.filter, true), wanted).verdict {
+            Verdict::Send => Standing::Member,
+            Verdict::Skip(_) | Verdict::Reject(_) => Standing::Declined,
         }
     }
 

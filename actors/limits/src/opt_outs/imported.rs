@@ -1,11 +1,12 @@
-//! The answers in imports of contacts. A no is an opt-out of marketing, so it also stops the
-//! campaigns that are under way. Unlike any other opt-out, a yes in a later import lifts it.
+//! The opt-outs of contact imports. A no to WhatsApp or to marketing is an opt-out, so it also stops
+//! the campaigns that are under way. Unlike any other opt-out, a yes in a later import can lift it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
+use zajil_model::column::consent::{Answers, Reply};
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutScope::Marketing;
 use zajil_model::suppression::{OptOutRequest, Wish, Wishes};
@@ -13,56 +14,108 @@ use zajil_tasks::boxed;
 
 use super::{OptOuts, Suppression};
 
-/// The source of these opt-outs. Their reason names the last import that said no.
+/// The source of these opt-outs. Their reason has the [`Answers`] that say no.
 pub const CONTACT_IMPORT: &str = "contact_import";
 
-impl OptOuts {
-    /// Stops marketing to the people for whom an import says no.
-    #[boxed]
-    pub async fn import_declined(
-        &self,
-        account: AccountId,
-        import: &str,
-        people: &[Address],
-    ) -> Result<(), EngineError> {
-        // The stored request gets a new reason, so that a daily import adds no rows.
-        let reason = Some(import.to_owned());
-        let known = self.imported_stops(account, people).await?.into_values();
-        let renewed = Vec::from_iter(known.map(|(_, stop)| OptOutRequest {
-            reason: reason.clone(),
-            ..stop
-        }));
-        if !renewed.is_empty() {
-            self.list.store_requests(account, &renewed).await?;
-        }
-        let entries = Vec::from_iter(people.iter().map(|person| Suppression {
-            recipient: person.clone(),
-            scope: Marketing,
-            reason: reason.clone(),
-            source: CONTACT_IMPORT.to_owned(),
-            created_at: self.node.clock.now(),
-        }));
-        self.suppress_many(account, &entries).await.map(drop)
+/// What the answers in some rows of an import do to the opt-outs of their people.
+#[derive(Debug, Default)]
+pub struct ImportedAnswers {
+    /// Each no that is in force after these rows, by [`Address::consent_key`].
+    refusals: BTreeMap<Address, Answers>,
+    lifted: BTreeSet<Address>,
+    entries: Vec<Suppression>,
+    /// Stored requests with a new reason, so that a daily import adds no rows.
+    renewals: Vec<OptOutRequest>,
+    lifts: Vec<OptOutRequest>,
+}
+
+impl ImportedAnswers {
+    /// Returns what the person's rows and opt-out say no to. A contact takes this over, even if it
+    /// was deleted since that no, or is created only by a later row.
+    pub fn refusals_of(&self, person: &Address) -> Option<&Answers> {
+        self.refusals.get(&person.consent_key())
     }
 
-    /// Returns the requests that lift what other imports have stopped for people who now say yes.
+    pub fn is_lifted(&self, person: &Address) -> bool {
+        self.lifted.contains(&person.consent_key())
+    }
+
+    pub const fn changes_opt_outs(&self) -> bool {
+        !(self.entries.is_empty() && self.renewals.is_empty() && self.lifts.is_empty())
+    }
+}
+
+impl OptOuts {
+    /// Works out what rows with these answers change, and changes nothing yet.
     #[boxed]
-    pub async fn lifts_by_import(
+    pub async fn weigh_answers(
         &self,
         account: AccountId,
-        import: &str,
-        people: &[Address],
-    ) -> Result<Vec<OptOutRequest>, EngineError> {
-        let stops = self.imported_stops(account, people).await?.into_values();
-        let earlier = stops.filter(|(_, stop)| stop.reason.as_deref() != Some(import));
-        let lifts = earlier.map(|(wishes, stop)| OptOutRequest {
-            wish: Wish::Start(Marketing),
-            at: wishes.next_time(self.node.clock.now()),
-            reason: None,
-            is_copy: false,
-            ..stop
-        });
-        Ok(lifts.collect())
+        rows: &[(Address, &Answers)],
+    ) -> Result<ImportedAnswers, EngineError> {
+        let people = Vec::from_iter(rows.iter().map(|(person, _)| person.clone()));
+        let mut stops = self.imported_stops(account, &people).await?;
+        let of_stop = |stop: &OptOutRequest| Answers::of_opt_out(stop.reason.as_deref());
+        let mut standing = BTreeMap::new();
+        for (person, answers) in rows {
+            let key = person.consent_key();
+            let stop = stops.get(&key).map(|(_, stop)| stop);
+            if stop.is_some() || answers.has(Reply::No) {
+                let first = || (person, stop.map(of_stop).unwrap_or_default());
+                let (_, known) = standing.entry(key).or_insert_with(first);
+                known.update(answers, false);
+            }
+        }
+        let (mut result, now) = (ImportedAnswers::default(), self.node.clock.now());
+        for (key, (person, answers)) in standing {
+            let opt_outs = answers.opt_outs();
+            let reason = (!opt_outs.is_empty()).then(|| opt_outs.clone().into());
+            match stops.remove(&key) {
+                Some((wishes, stop)) if opt_outs.is_empty() => {
+                    result.lifted.insert(key.clone());
+                    result.lifts.push(OptOutRequest {
+                        wish: Wish::Start(Marketing),
+                        at: wishes.next_time(now),
+                        reason,
+                        is_copy: false,
+                        ..stop
+                    });
+                }
+                Some((_, stop)) if of_stop(&stop) != opt_outs => {
+                    result.renewals.push(OptOutRequest { reason, ..stop });
+                }
+                None if reason.is_some() => result.entries.push(Suppression {
+                    recipient: person.clone(),
+                    scope: Marketing,
+                    reason,
+                    source: CONTACT_IMPORT.to_owned(),
+                    created_at: now,
+                }),
+                _ => {}
+            }
+            let refusals = answers.refusals().without_marks();
+            result.refusals.insert(key, refusals);
+        }
+        Ok(result)
+    }
+
+    /// Creates, renews and lifts the opt-outs.
+    #[boxed]
+    pub async fn apply_answers(
+        &self,
+        account: AccountId,
+        answers: &ImportedAnswers,
+    ) -> Result<(), EngineError> {
+        if !answers.renewals.is_empty() {
+            self.list.store_requests(account, &answers.renewals).await?;
+        }
+        if !answers.entries.is_empty() {
+            self.suppress_many(account, &answers.entries).await?;
+        }
+        if !answers.lifts.is_empty() {
+            self.enter(account, answers.lifts.clone()).await?;
+        }
+        Ok(())
     }
 
     /// Lets entries take the place of an import's no, so that no later import lifts them.

@@ -7,6 +7,7 @@
 use tokio::sync::{MutexGuard, Semaphore};
 use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedRow, TypedTable};
 use zajil_model::column::Columns;
+use zajil_model::column::consent::Answers;
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
@@ -15,6 +16,7 @@ use zajil_tasks::boxed;
 
 use super::{Contact, Directory, DirectoryError, NewContact, check_at_most};
 
+mod answers;
 mod change;
 pub mod columns;
 pub mod earlier;
@@ -152,6 +154,7 @@ impl NewContact {
             name: self.name.clone(),
             label: self.label.clone(),
             columns: Columns::default(),
+            answers: Answers::default(),
             group_id: self.group_id,
             further_groups: Vec::new(),
             created_at,

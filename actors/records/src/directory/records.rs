@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 pub use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT, Permission, Role};
 use zajil_model::address_range::AddressRange;
 use zajil_model::column::Columns;
+use zajil_model::column::consent::Answers;
 use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::{Country, Phone};
@@ -189,6 +190,10 @@ pub struct Contact {
     /// The columns besides the name and the label.
     #[serde(default, skip_serializing_if = "Columns::is_empty")]
     pub columns: Columns,
+    /// What imports have said about consent. Stored from format 7 on. Version 0.6 neither obeys nor
+    /// keeps it, so callers must give no obstacle to marketing until all nodes are upgraded.
+    #[serde(default, skip_serializing_if = "Answers::is_empty")]
+    pub answers: Answers,
     /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_id: Option<i64>,

@@ -170,8 +170,11 @@ async fn totals_are_exact_after_concurrent_changes() {
 async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
     let node = Node::new();
     let (account, directory) = (node.account("acme").await.id, &node.directory);
-    let people =
-        |numbers: std::ops::Range<_>| numbers.map(|n| contact(phone(n), "Sara", 1)).collect();
+    let people = |numbers: std::ops::Range<_>| {
+        numbers
+            .map(|n| contact(phone(n), "Sara", 1).into())
+            .collect()
+    };
     let mut import = directory.import_contacts(account, ImportOptions::default());
     import.store(people(0..20)).await.unwrap();
     // Lets the account seem to have many more.
@@ -222,7 +225,7 @@ async fn millions_of_contacts_get_new_partitions() {
 
     // The first import announces a generation, and the second uses it.
     for numbers in [0..20, 20..30] {
-        let people = numbers.map(|n| contact(phone(n), "Sara", 1));
+        let people = numbers.map(|n| contact(phone(n), "Sara", 1).into());
         directory
             .import_contacts(account, ImportOptions::default())
             .store(people.collect())

@@ -20,6 +20,8 @@ pub(super) const SEARCH: &str = "Only contacts with this text in their name, pho
 pub(super) const GROUP: &str = "Only contacts in this group";
 pub(super) const ONLY: &str = "Only contacts whose columns meet a condition, such as `City=Jeddah` \
     or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch";
+const CONSENT: &str = "Makes a column one of consent to marketing, and names its yes, as in \
+    `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated";
 const SKIP_COLUMNS: &str = "A column that is not stored. Can be repeated";
 
 routes! {
@@ -228,8 +230,9 @@ routes! {
     /// The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent
     /// are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An
     /// existing contact gets the cells of its row, keeps its other columns and groups, and joins
-    /// the group. An interrupted import can be repeated. A row that says no opts its person out of
-    /// marketing, until a later import says yes.
+    /// the group. An interrupted import can be repeated. A contact also keeps its answers about
+    /// consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in
+    /// general opts the person out of marketing.
     ImportContacts {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
@@ -252,6 +255,7 @@ routes! {
                 the same text",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
+            consent: Conditions = (CONSENT),
         ],
         upload: [
             Content::file("application/x-ndjson")
@@ -283,6 +287,7 @@ routes! {
                 Default: false",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
+            consent: Conditions = (CONSENT),
         ],
         upload: [
             Content::file("application/x-ndjson")

@@ -119,6 +119,7 @@ class Client(Transport):
         only: str | Sequence[str] | None = None,
         date_order: api.DateOrder | Literal["day_first", "month_first"] | None = None,
         skip_columns: str | Sequence[str] | None = None,
+        consent: str | Sequence[str] | None = None,
     ) -> api.Imported:
         """Creates contacts from a list. `contacts.import_contacts` describes the options."""
         return self._import(
@@ -133,6 +134,7 @@ class Client(Transport):
             only=_as_list(only),
             date_order=date_order,
             skip_columns=_as_list(skip_columns),
+            consent=_as_list(consent),
         )
 
     def import_suppressions(

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::contacts::{
-    Contact, ContactChange, ContactColumns, CreateContact, DeleteContact, GetContact,
-    ImportContacts, ListContactColumns, NewContact, PreviewContactImport, UpdateContact,
+    Contact, ContactAnswer, ContactChange, ContactColumns, CreateContact, DeleteContact,
+    GetContact, ImportContacts, ListContactColumns, NewContact, PreviewContactImport,
+    UpdateContact,
 };
 use zajil_contract::route;
 use zajil_tasks::boxed;
@@ -36,6 +37,11 @@ const COLUMNS: &[Column<Contact>] = &[
 const CELL_COLUMNS: &[Column<(String, String)>] = &[
     ("column", |(name, _)| shown(name)),
     ("value", |(_, text)| shown(text)),
+];
+
+const ANSWER_COLUMNS: &[Column<ContactAnswer>] = &[
+    ("consent to", |answer| shown(&answer.question)),
+    ("answer", |answer| shown(&answer.answer)),
 ];
 
 /// Subcommands of `zajil contact`.
@@ -75,7 +81,7 @@ pub enum ContactAction {
         #[command(flatten)]
         choice: Choice,
     },
-    /// Show a contact with its columns.
+    /// Show a contact with its columns and its answers about consent.
     #[command(after_help = examples(&["zajil contact show +966501234567"]))]
     Show {
         /// Phone number (with + and the country code), name or id of the contact.
@@ -117,6 +123,10 @@ pub enum ContactAction {
         /// Do not store this column. Can be repeated.
         #[arg(long = "skip-column", value_name = "NAME")]
         skip_columns: Vec<String>,
+        /// Read a column as consent to marketing, with this value as its yes, as in
+        /// 'Want offers?=Yes'. Later imports remember it. Can be repeated.
+        #[arg(long, value_name = "COLUMN=VALUE")]
+        consent: Vec<String>,
         /// Show what the import would do, and change nothing.
         #[arg(long)]
         dry_run: bool,
@@ -231,10 +241,11 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             country,
             update_names,
             skip_columns,
+            consent,
             dry_run,
         } => {
             let group = group::find(&client, group.as_deref()).await?;
-            list.has_contacts = true;
+            (list.has_contacts, list.is_preview) = (true, dry_run);
             let update_names = update_names.then_some(true);
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");
@@ -243,6 +254,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                         .only(&filter.only)
                         .date_order(&filter.date_order)
                         .skip_columns(&skip_columns)
+                        .consent(&consent)
                         .group_id(group)
                         .country(&country)
                         .update_names(update_names)
@@ -256,6 +268,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                     .only(&filter.only)
                     .date_order(&filter.date_order)
                     .skip_columns(&skip_columns)
+                    .consent(&consent)
                     .group_id(group)
                     .country(&country)
                     .update_names(update_names)
@@ -302,11 +315,14 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
 }
 
 fn describe(contact: &Contact) -> String {
-    let record = output::record(contact, COLUMNS);
-    match &contact.columns.0[..] {
-        [] => record,
-        cells => format!("{record}\n{}", output::table(cells, CELL_COLUMNS)),
+    let mut parts = vec![output::record(contact, COLUMNS)];
+    if !contact.columns.0.is_empty() {
+        parts.push(output::table(&contact.columns.0, CELL_COLUMNS));
     }
+    if !contact.consent.is_empty() {
+        parts.push(output::table(&contact.consent, ANSWER_COLUMNS));
+    }
+    parts.join("\n")
 }
 
 #[cfg(test)]

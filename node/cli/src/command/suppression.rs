@@ -39,8 +39,14 @@ pub enum SuppressionAction {
     ///
     /// WhatsApp user ids are listed first, and then phone numbers in descending order. A person who
     /// has both is listed twice. `zajil person show` shows which entries belong to one person.
-    #[command(after_help = examples(&["zajil opt-out list"]))]
+    #[command(after_help = examples(&[
+        "zajil opt-out list",
+        "zajil opt-out list --source contact_import",
+    ]))]
     List {
+        /// List only the opt-outs from this source, such as `reply` or `contact_import`.
+        #[arg(long)]
+        source: Option<String>,
         /// Maximum number of recipients.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
@@ -116,9 +122,9 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
     match args.action {
-        SuppressionAction::List { limit } => {
+        SuppressionAction::List { source, limit } => {
             let entries = client
-                .list(ListSuppressions::call(), limit as usize)
+                .list(ListSuppressions::call().source(source), limit as usize)
                 .await?;
             output::print_table(&entries, COLUMNS, json)?;
         }

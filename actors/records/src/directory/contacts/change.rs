@@ -155,6 +155,7 @@ impl Directory {
                     edits.push(edit);
                 }
             }
+            self.note_answers_of(account, &edits).await?;
             let is_stored = is_stored(self.write_contacts(account, &edits, Vec::new()).await?)?;
             for edit in edits {
                 if is_stored {
@@ -195,7 +196,7 @@ impl ContactChange {
             contact.name.clone_from(name);
         }
         if let Some(label) = &self.label {
-            contact.label.clone_from(label);
+            contact.set_label(label.as_deref());
         }
         if let Some(group) = self.group_id {
             contact.replace_first_group(group);

@@ -22,8 +22,8 @@ pub const NAMES: TypedTable<AccountId, (), ColumnNames> = TypedTable::new(
 )
 .prefixed("column_names");
 
-const NAME: &str = "name";
-const LABEL: &str = "label";
+pub(super) const NAME: &str = "name";
+pub(super) const LABEL: &str = "label";
 
 /// Contacts that a reader of the names searches for holders. A page of the console may be waiting.
 const READER_SEARCH_ROWS: u64 = 8_000;
@@ -56,7 +56,9 @@ impl Contact {
     }
 
     pub(super) fn set_columns(&mut self, change: &Columns) -> Result<(), DirectoryError> {
+        let before = self.columns.clone();
         let Some(column) = self.columns.merge(change).into_iter().next() else {
+            self.follow_columns(&before, change);
             return Ok(());
         };
         let problem = problem::column_does_not_fit(column, Columns::MAX_BYTES);
@@ -79,8 +81,16 @@ impl Directory {
     /// and `label`. A large account may list an unused name until the next retention sweep.
     #[boxed]
     pub async fn contact_columns(&self, account: AccountId) -> Result<Vec<String>, StoreError> {
-        let names = self.search_holders(account, READER_SEARCH_ROWS).await?;
-        Ok(names.into_names())
+        Ok(self.contact_column_names(account).await?.into_names())
+    }
+
+    /// Like [`Self::contact_columns`], with what else the account knows about its columns.
+    #[boxed]
+    pub async fn contact_column_names(
+        &self,
+        account: AccountId,
+    ) -> Result<ColumnNames, StoreError> {
+        self.search_holders(account, READER_SEARCH_ROWS).await
     }
 
     /// Removes the names that no contact has. An interrupted call is continued by the next one.
@@ -156,12 +166,21 @@ impl Directory {
         if used.is_empty() {
             return Ok(());
         }
+        self.change_names(account, &|names| names.note(used)).await
+    }
+
+    /// Writes only if something changes.
+    pub(super) async fn change_names(
+        &self,
+        account: AccountId,
+        change: &(dyn Fn(&mut ColumnNames) + Sync),
+    ) -> Result<(), StoreError> {
         let (store, row) = (self.store(), NAMES.row(account, ()));
         // Each concurrent request that adds a name can cause one conflict.
         for _ in 0..Columns::MAX_NAMES {
             let (stored, version) = row.get_with_version(store).await?;
             let mut names = stored.clone().unwrap_or_default();
-            names.note(used);
+            change(&mut names);
             if stored.as_ref() == Some(&names)
                 || store.write(vec![row.replace(version, &names)]).await? == WriteResult::Applied
             {

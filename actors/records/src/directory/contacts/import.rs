@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors_runtime::rows::read_all;
-use zajil_model::column::Admission;
+use zajil_model::column::consent::{Answer, Answers};
+use zajil_model::column::{Admission, ColumnChanges};
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_tasks::boxed;
@@ -13,8 +14,10 @@ use super::portions::Portions;
 use crate::directory::{Contact, Directory, DirectoryError, NewContact};
 
 mod block;
+mod merge;
 
 use block::{Block, Row};
+use merge::Merged;
 
 /// Memory in which a preview remembers people, to recognise their further rows: about 100,000
 /// people with ten columns.
@@ -31,10 +34,23 @@ pub struct ImportOptions {
     pub updates_names: bool,
 }
 
-/// What one row did. All but `is_new` and `has_dropped_columns` concern a contact that existed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug)]
+pub struct ImportRow {
+    pub contact: NewContact,
+    pub answers: Answers,
+    /// False for a row that the import leaves out, and that only brings its no to an existing contact.
+    pub creates: bool,
+}
+
+/// What one row did.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImportOutcome {
     pub is_new: bool,
+    /// Why the contact's answers allowed no marketing before the row, if they did not.
+    pub obstacle_before: Option<Answer>,
+    pub obstacle: Option<Answer>,
+    /// Whether the row has emptied a cell whose stop mark stays in force.
+    pub has_kept_mark: bool,
     pub has_joined: bool,
     pub cannot_join: bool,
     pub has_other_name: bool,
@@ -50,14 +66,22 @@ pub struct ContactImport<'a> {
     account: AccountId,
     options: ImportOptions,
     dropped_columns: Vec<String>,
+    changes: ColumnChanges,
     /// Contacts as they would be, by [`Phone::duplicate_key`].
     previewed: BTreeMap<Phone, Contact>,
     previewed_bytes: usize,
     previewed_columns: BTreeSet<String>,
 }
 
-/// The outcome of a row, and the names of the columns for which its contact had no room.
-type Merged = (ImportOutcome, Vec<String>);
+impl From<NewContact> for ImportRow {
+    fn from(contact: NewContact) -> Self {
+        Self {
+            contact,
+            answers: Answers::default(),
+            creates: true,
+        }
+    }
+}
 
 impl Directory {
     pub const fn import_contacts(
@@ -70,6 +94,7 @@ impl Directory {
             account,
             options,
             dropped_columns: Vec::new(),
+            changes: ColumnChanges::default(),
             previewed: BTreeMap::new(),
             previewed_bytes: 0,
             previewed_columns: BTreeSet::new(),
@@ -82,7 +107,7 @@ impl ContactImport<'_> {
     #[boxed]
     pub async fn store(
         &mut self,
-        mut rows: Vec<NewContact>,
+        mut rows: Vec<ImportRow>,
     ) -> Result<Vec<ImportOutcome>, DirectoryError> {
         let (directory, account) = (self.directory, self.account);
         directory.store().disk_pressure().require_none()?;
@@ -90,6 +115,10 @@ impl ContactImport<'_> {
         let (admission, refused) = self.admit(&mut rows).await?;
         let mut used = Vec::from_iter(admission.used.iter().map(|(name, _)| (&**name, None)));
         directory.note_columns(account, &used).await?;
+        let has_answers = |row: &ImportRow| !row.answers.without_marks().is_empty();
+        if rows.iter().any(has_answers) {
+            directory.note_answers(account).await?;
+        }
         let mut rows = Vec::from_iter(rows.into_iter().map(Row::new));
         let stored = self.store_rows(&mut rows).await;
         for ((_, holder), (_, row)) in used.iter_mut().zip(&admission.used) {
@@ -100,7 +129,7 @@ impl ContactImport<'_> {
         noted?;
         let outcomes = rows.into_iter().zip(refused);
         Ok(outcomes
-            .map(|(row, refused)| self.outcome(row.merged, refused))
+            .map(|(row, refused)| self.outcome(row.new.contact.phone, row.merged, refused))
             .collect())
     }
 
@@ -108,13 +137,13 @@ impl ContactImport<'_> {
     #[boxed]
     pub async fn preview(
         &mut self,
-        mut rows: Vec<NewContact>,
+        mut rows: Vec<ImportRow>,
     ) -> Result<Vec<ImportOutcome>, DirectoryError> {
         let (directory, account) = (self.directory, self.account);
         let (admission, refused) = self.admit(&mut rows).await?;
         self.previewed_columns
             .extend(admission.used.into_iter().map(|(name, _)| name));
-        let phones = rows.iter().map(|row| row.phone).collect();
+        let phones = rows.iter().map(|row| row.contact.phone).collect();
         let stored = directory.contacts_by_phone(account, phones).await?;
         if self.previewed_bytes >= MAX_PREVIEWED_BYTES {
             (self.previewed, self.previewed_bytes) = (BTreeMap::new(), 0);
@@ -122,15 +151,19 @@ impl ContactImport<'_> {
         let (unused_id, mut outcomes) = (directory.inner.ids.allocate().await?, Vec::new());
         let bytes = |contact: &Contact| PREVIEWED_CONTACT_BYTES + contact.columns.stored_bytes();
         for ((row, stored), refused) in rows.into_iter().zip(stored).zip(refused) {
-            let key = row.phone.duplicate_key();
+            let (phone, key) = (row.contact.phone, row.contact.phone.duplicate_key());
             let previewed = self.previewed.remove(&key);
             self.previewed_bytes -= previewed.as_ref().map_or(0, bytes);
             let known = previewed.or(stored);
             let is_new = known.is_none();
+            if is_new && !row.creates {
+                outcomes.push(self.outcome(phone, None, refused));
+                continue;
+            }
             let mut contact =
-                known.unwrap_or_else(|| row.without_columns(unused_id, directory.now()));
+                known.unwrap_or_else(|| row.contact.without_columns(unused_id, directory.now()));
             let merged = self.options.merge(&row, &mut contact, is_new);
-            outcomes.push(self.outcome(merged, refused));
+            outcomes.push(self.outcome(phone, Some(merged), refused));
             self.previewed_bytes += bytes(&contact);
             self.previewed.insert(key, contact);
         }
@@ -142,12 +175,17 @@ impl ContactImport<'_> {
         &self.dropped_columns
     }
 
+    /// Returns what the rows so far have done to stored values.
+    pub const fn changes(&self) -> &ColumnChanges {
+        &self.changes
+    }
+
     /// Also returns for each row the names of the columns that the account refuses.
     async fn admit(
         &self,
-        rows: &mut [NewContact],
+        rows: &mut [ImportRow],
     ) -> Result<(Admission, Vec<Vec<String>>), DirectoryError> {
-        let columns = Vec::from_iter(rows.iter().map(|row| &row.columns));
+        let columns = Vec::from_iter(rows.iter().map(|row| &row.contact.columns));
         let previewed = Vec::from_iter(self.previewed_columns.iter().map(|name| (&**name, None)));
         let admission = self
             .directory
@@ -155,7 +193,7 @@ impl ContactImport<'_> {
             .await?;
         let refused = rows
             .iter_mut()
-            .map(|row| admission.apply(&mut row.columns))
+            .map(|row| admission.apply(&mut row.contact.columns))
             .collect();
         Ok((admission, refused))
     }
@@ -174,8 +212,23 @@ impl ContactImport<'_> {
         Ok(())
     }
 
-    fn outcome(&mut self, merged: Merged, refused: Vec<String>) -> ImportOutcome {
-        let ((mut outcome, left_out), dropped) = (merged, &mut self.dropped_columns);
+    /// `merged` is `None` for a row that has found no contact, and may not create one.
+    fn outcome(
+        &mut self,
+        phone: Phone,
+        merged: Option<Merged>,
+        refused: Vec<String>,
+    ) -> ImportOutcome {
+        let Some(Merged {
+            mut outcome,
+            left_out,
+            changes,
+        }) = merged
+        else {
+            return ImportOutcome::default();
+        };
+        self.changes.add(phone, outcome.is_new, &changes);
+        let dropped = &mut self.dropped_columns;
         for name in refused.into_iter().chain(left_out) {
             outcome.has_dropped_columns = true;
             if dropped.len() < MAX_DROPPED_NAMES && !dropped.contains(&name) {
@@ -183,32 +236,5 @@ impl ContactImport<'_> {
             }
         }
         outcome
-    }
-}
-
-impl ImportOptions {
-    /// A contact keeps its number as it was first written.
-    fn merge(self, row: &NewContact, contact: &mut Contact, is_new: bool) -> Merged {
-        let has_other_name = row.name.is_some() && row.name != contact.name;
-        if has_other_name && self.updates_names {
-            contact.name.clone_from(&row.name);
-        }
-        let has_other_label = row.label.is_some() && row.label != contact.label;
-        if has_other_label {
-            contact.label.clone_from(&row.label);
-        }
-        let before = contact.columns.clone();
-        let left_out = contact.columns.merge(&row.columns);
-        let wanted = row.group_id.filter(|group| !contact.is_in(*group));
-        let has_joined = wanted.is_some_and(|group| contact.join(group).is_ok());
-        let outcome = ImportOutcome {
-            is_new,
-            has_joined,
-            cannot_join: wanted.is_some() && !has_joined,
-            has_other_name,
-            has_changed_columns: !is_new && (has_other_label || contact.columns != before),
-            has_dropped_columns: false,
-        };
-        (outcome, left_out)
     }
 }

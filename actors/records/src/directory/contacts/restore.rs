@@ -38,6 +38,11 @@ pub fn merge(
     if let (Some(base), Some(ours), Some(theirs)) = (base, ours, theirs) {
         merged.columns.clone_from(&ours.columns);
         merged.columns.merge_since(&base.columns, &theirs.columns);
+        if ours.answers != base.answers && theirs.answers != base.answers {
+            // Nobody knows which of the two is newer, so a no of either counts.
+            merged.answers.clone_from(&ours.answers);
+            merged.answers.include(&theirs.answers);
+        }
         let mut seen = BTreeSet::new();
         let mut groups = Vec::from_iter(
             [&merged, ours, theirs]
@@ -112,7 +117,9 @@ impl Directory {
         let no_columns = Columns::default();
         let columns = after.map_or(&no_columns, |contact| &contact.columns);
         self.note_columns_of(account, id, columns).await?;
-        let written = self.write_contacts(account, &[edit], writes).await?;
+        let edits = [edit];
+        self.note_answers_of(account, &edits).await?;
+        let written = self.write_contacts(account, &edits, writes).await?;
         self.note_columns_of(account, id, columns).await?;
         Ok(written == Written::All)
     }

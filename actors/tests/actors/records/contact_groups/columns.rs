@@ -101,6 +101,7 @@ async fn import_drops_what_an_update_refuses() {
         row(1, &[("Note", &text), (&name, "")]),
     ];
 
+    let rows = Vec::from_iter(rows.into_iter().map(Into::into));
     let import = || {
         shop.directory
             .import_contacts(shop.account, ImportOptions::default())

@@ -75,7 +75,9 @@ impl Shop {
         let mut import = self
             .directory
             .import_contacts(self.account, ImportOptions::default());
-        import.store(rows).await
+        import
+            .store(rows.into_iter().map(Into::into).collect())
+            .await
     }
 
     pub(super) async fn contact(&self, person: u64) -> Contact {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use clap::Args;
 use serde_json::json;
+use zajil_contract::contacts::ChangedColumn;
 use zajil_contract::lists::{Imported, RefusedRowBody};
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_lists::limits::MAX_COLUMNS;
@@ -42,6 +43,15 @@ const COLUMNS: &[Column<Imported>] = &[
     ("not confirmed", |total| shown(&total.missing)),
 ];
 
+const CHANGE_COLUMNS: &[Column<ChangedColumn>] = &[
+    ("column", |changed| shown(&changed.column)),
+    ("emptied", |changed| shown(&changed.emptied)),
+    ("replaced", |changed| shown(&changed.replaced)),
+    ("people whose rows differ", |changed| {
+        shown(&changed.differing)
+    }),
+];
+
 const REFUSAL_COLUMNS: &[Column<RefusedRowBody>] = &[
     ("line", |row| shown(&row.line)),
     ("error", |row| shown(&row.errors)),
@@ -72,6 +82,9 @@ pub struct ImportFile {
     /// Whether the rows become contacts.
     #[arg(skip)]
     pub has_contacts: bool,
+    /// Whether the call is a preview.
+    #[arg(skip)]
+    pub is_preview: bool,
 }
 
 impl ImportFile {
@@ -124,11 +137,18 @@ impl ImportFile {
         );
         warnings.print();
         let of_contacts = total.contacts.clone().unwrap_or_default();
-        for warning in left_out.into_iter().chain(of_contacts.warnings()) {
+        for warning in left_out
+            .into_iter()
+            .chain(of_contacts.warnings(self.is_preview))
+        {
             output::warning(&warning.to_string());
         }
         total.hidden = rows.hidden;
         let (mut text, refused) = (output::record(&total, COLUMNS), total.refused);
+        if self.is_preview && !of_contacts.changed_columns.is_empty() {
+            text += "\n";
+            text += &output::table(&of_contacts.changed_columns, CHANGE_COLUMNS);
+        }
         if refused > 0 {
             text += &output::table(&total.first_refusals, REFUSAL_COLUMNS);
         }

@@ -11,7 +11,6 @@ use crate::output;
 const OF_ANY_BLOCK: [&str; 14] = [
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
-    code::CONTACT_REPEATED,
     code::CONTACT_ZONE_UNKNOWN,
     code::DATE_ORDER_CONTRADICTED,
     code::DECIMAL_MARK_NEEDED,

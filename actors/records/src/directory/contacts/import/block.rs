@@ -6,13 +6,13 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::StoreError;
 
-use super::{ImportOptions, Merged};
+use super::{ImportOptions, ImportRow, Merged};
 use crate::directory::contacts::check;
 use crate::directory::contacts::index::bucket;
 use crate::directory::contacts::partitions::Placement;
 use crate::directory::contacts::portions::Portions;
 use crate::directory::contacts::write::{Edit, Written};
-use crate::directory::{Directory, DirectoryError, NewContact};
+use crate::directory::{Directory, DirectoryError};
 
 /// In a database, the number of a new contact is taken a few writes before the contact is there.
 const CREATION_PAUSE: Duration = Duration::from_millis(100);
@@ -25,24 +25,24 @@ pub(super) struct Block<'a> {
 }
 
 pub(super) struct Row {
-    new: NewContact,
+    pub(super) new: ImportRow,
     /// The contact that has the row's number, as far as that is known.
     pub(super) id: Option<ContactId>,
-    pub(super) merged: Merged,
+    pub(super) merged: Option<Merged>,
 }
 
 impl Row {
-    pub(super) fn new(new: NewContact) -> Self {
+    pub(super) const fn new(new: ImportRow) -> Self {
         Self {
             new,
             id: None,
-            merged: Merged::default(),
+            merged: None,
         }
     }
 
     /// Rows that could conflict take turns: those of one bucket, and those of one new person.
     pub(super) fn lane(&self) -> u64 {
-        let person = self.new.phone.duplicate_key().digits();
+        let person = self.new.contact.phone.duplicate_key().digits();
         self.id.map_or(person, |id| bucket(id).into())
     }
 }
@@ -51,7 +51,7 @@ impl Block<'_> {
     pub(super) async fn look_up(&self, row: &mut Row) -> Result<(), StoreError> {
         row.id = self
             .directory
-            .contact_id(self.account, row.new.phone)
+            .contact_id(self.account, row.new.contact.phone)
             .await?;
         Ok(())
     }
@@ -79,8 +79,13 @@ impl Block<'_> {
     async fn try_store(&self, rows: &mut [&mut Row]) -> Result<bool, DirectoryError> {
         let is_at_once = self.directory.store().writes_partitions_at_once();
         let (mut edits, mut places) = (Vec::with_capacity(rows.len()), FxHashMap::default());
+        let mut has_new_marks = false;
         for row in rows {
-            let person = row.new.phone.duplicate_key();
+            let person = row.new.contact.phone.duplicate_key();
+            if row.id.is_none() && !row.new.creates && !places.contains_key(&(person, None)) {
+                row.merged = None;
+                continue;
+            }
             // An earlier version may have stored a contact for each notation of one number.
             let place = *places.entry((person, row.id)).or_insert(edits.len());
             let is_new = place == edits.len() && row.id.is_none();
@@ -94,11 +99,17 @@ impl Block<'_> {
                 tokio::time::sleep(CREATION_PAUSE).await;
                 return Ok(false);
             };
-            row.merged = self.options.merge(&row.new, contact, is_new);
+            let had_marks = contact.answers.has_marks();
+            row.merged = Some(self.options.merge(&row.new, contact, is_new));
+            has_new_marks |= !had_marks && contact.answers.has_marks();
             row.id = Some(edit.id);
             check(contact)?;
             edit.checked_groups
-                .extend(row.new.group_id.filter(|_| !is_at_once));
+                .extend(row.new.contact.group_id.filter(|_| !is_at_once));
+        }
+        // Other answers are noted for the whole block. Whether a mark is kept shows only now.
+        if has_new_marks {
+            self.directory.note_answers(self.account).await?;
         }
         let written = self
             .directory
@@ -111,7 +122,7 @@ impl Block<'_> {
             return Edit::read(self.directory.store(), self.account, id).await;
         }
         let id = self.directory.inner.ids.allocate().await?;
-        let contact = row.new.without_columns(id, self.directory.now());
+        let contact = row.new.contact.without_columns(id, self.directory.now());
         Ok(Edit::create(self.placement.new_row(id), contact))
     }
 }

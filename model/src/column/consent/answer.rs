@@ -1,0 +1,110 @@
+//! One answer about consent, and its text, such as `whatsapp=no` or `column:status=no`.
+
+use std::fmt;
+
+use super::Question;
+use crate::address::fnv1a;
+use crate::column::letters;
+
+/// Letters of a column's name by which its mark is found again: enough to tell columns apart.
+const MARK_LETTERS: usize = 60;
+
+crate::listed_enum! {
+    /// If a row answers one question several times, the greatest reply counts.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Reply {
+        /// As a no under `Unsubscribed`, which is the default of many tools.
+        NoObjection => "no objection",
+        /// A yes that may be older than a no: a date of consent, or a yes in an export.
+        EarlierYes => "earlier yes",
+        Yes => "yes",
+        Unclear => "unclear",
+        No => "no",
+    }
+}
+
+/// Tells imports apart, because a yes does not lift a no of the same import.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ImportTag(u32);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer {
+    pub question: Question,
+    /// Empty unless the question is [`Question::Mark`]. It has only small letters and digits.
+    pub(super) column: String,
+    pub reply: Reply,
+    /// For a no: the last import that gave it.
+    pub(super) import: Option<ImportTag>,
+}
+
+impl ImportTag {
+    pub fn of(import_id: &str) -> Self {
+        let hash = fnv1a(import_id.as_bytes());
+        Self((hash ^ (hash >> 32)) as u32)
+    }
+}
+
+impl Answer {
+    pub(super) const fn new(question: Question, reply: Reply) -> Self {
+        Self {
+            question,
+            column: String::new(),
+            reply,
+            import: None,
+        }
+    }
+
+    pub(super) fn mark(column: &str, reply: Reply) -> Self {
+        Self {
+            column: mark_name(column),
+            ..Self::new(Question::Mark, reply)
+        }
+    }
+
+    /// Returns the name of the question, such as `whatsapp` or `column:status`.
+    pub fn subject(&self) -> String {
+        match self.question {
+            Question::Mark => format!("{}:{}", self.question.label(), self.column),
+            question => question.label().to_owned(),
+        }
+    }
+
+    /// Reads what [`fmt::Display`] writes.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (subject, rest) = text.split_once('=')?;
+        let (question, column) = subject.split_once(':').unwrap_or((subject, ""));
+        let (reply, import) = rest.split_once('#').unwrap_or((rest, ""));
+        let is = |label: &str, text: &str| label.eq_ignore_ascii_case(text.trim());
+        let question = *Question::ALL.iter().find(|own| is(own.label(), question))?;
+        (question == Question::Mark || column.is_empty()).then_some(Self {
+            question,
+            column: mark_name(column),
+            reply: *Reply::ALL.iter().find(|own| is(own.label(), reply))?,
+            import: u32::from_str_radix(import.trim(), 16).ok().map(ImportTag),
+        })
+    }
+
+    pub(super) fn has_subject_of(&self, other: &Self) -> bool {
+        self.question == other.question && self.column == other.column
+    }
+
+    /// Whether the answer is an obstacle to marketing.
+    pub(super) fn is_obstacle(&self) -> bool {
+        self.reply >= Reply::Unclear
+    }
+}
+
+/// The alternate form `{:#}` includes the import.
+impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.subject(), self.reply.label())?;
+        match self.import {
+            Some(ImportTag(tag)) if f.alternate() => write!(f, "#{tag:x}"),
+            _ => Ok(()),
+        }
+    }
+}
+
+pub(super) fn mark_name(column: &str) -> String {
+    letters(column).take(MARK_LETTERS).collect()
+}

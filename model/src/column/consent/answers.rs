@@ -1,0 +1,219 @@
+//! What a person has answered about consent: in one row, or in all imports together.
+//!
+//! A contact keeps its answers apart from its columns, so no change of a column lifts a no. The
+//! opt-out of an import has them as its reason, so they also outlive the contact.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::answer::mark_name;
+use super::{Answer, Consent, ConsentColumn, Question, Reply};
+use crate::column::Columns;
+
+/// The column in which exports and the rows of an audience have the answers of their contacts.
+pub const ANSWERS_COLUMN: &str = "zajil_consent";
+
+/// Number of answers that a contact keeps: all questions, and the marks of a dozen columns. One
+/// mark is enough to stop marketing, so further ones can be dropped.
+const MAX_ANSWERS: usize = 24;
+
+/// At most one answer for each question. Stored as a text, such as `whatsapp=yes; sms=no#5f3a`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub struct Answers(Vec<Answer>);
+
+impl Answers {
+    /// Reads the reason of an opt-out that an import has created.
+    pub fn of_opt_out(reason: Option<&str>) -> Self {
+        let answers = Self::parse(reason.unwrap_or_default()).opt_outs();
+        if answers.is_empty() {
+            return Self(vec![Answer::new(Question::Unrecorded, Reply::No)]);
+        }
+        answers
+    }
+
+    /// Leaves out the parts that are no answers.
+    pub fn parse(text: &str) -> Self {
+        Self(text.split(';').filter_map(Answer::parse).collect())
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Answer> {
+        self.0.iter()
+    }
+
+    pub fn has(&self, reply: Reply) -> bool {
+        self.iter().any(|answer| answer.reply == reply)
+    }
+
+    /// Whether an answer is a no, a mark or unclear.
+    pub fn has_obstacle(&self) -> bool {
+        self.iter().any(Answer::is_obstacle)
+    }
+
+    /// Returns the answers that are a no or a mark.
+    #[must_use]
+    pub fn refusals(&self) -> Self {
+        self.only(&|answer| answer.reply == Reply::No)
+    }
+
+    /// Returns the answers that opt their person out of marketing.
+    #[must_use]
+    pub fn opt_outs(&self) -> Self {
+        self.only(&|answer| answer.reply == Reply::No && answer.question.opts_out())
+    }
+
+    /// Returns the answers that are not guessed from a status or a tag.
+    #[must_use]
+    pub fn without_marks(&self) -> Self {
+        self.only(&|answer| answer.question != Question::Mark)
+    }
+
+    /// Adds the answers of another row of the same import.
+    pub fn include(&mut self, other: &Self) {
+        other.iter().for_each(|answer| self.add(answer.clone()));
+    }
+
+    /// Notes that a row has a text in a column which is not stored. Unless that text is a mark, it
+    /// ends the mark that the column had.
+    pub fn note_unstored_text(&mut self, column: &str) {
+        self.add(Answer::mark(column, Reply::Yes));
+    }
+
+    /// Applies the answers of a row to those that a person has given before. An unclear answer
+    /// counts only if the person is new, because others keep the consent that they have.
+    pub fn update(&mut self, row: &Self, is_new: bool) {
+        self.0
+            .retain(|earlier| !row.iter().any(|answer| replaces(answer, earlier)));
+        for answer in row.iter().filter(|answer| answer.reply != Reply::No) {
+            let is_kept = answer.question != Question::Mark
+                && (is_new || answer.reply != Reply::Unclear)
+                && !self.iter().any(|known| known.has_subject_of(answer));
+            if is_kept {
+                let reply = answer.reply.max(Reply::Yes);
+                self.add(Answer::new(answer.question, reply));
+            }
+        }
+        for no in row.iter().filter(|answer| answer.reply == Reply::No) {
+            self.0.retain(|earlier| !earlier.has_subject_of(no));
+            self.add(no.clone());
+        }
+    }
+
+    /// Removes every no, mark and unclear answer.
+    pub fn lift_all(&mut self) {
+        self.0.retain(|answer| !answer.is_obstacle());
+    }
+
+    /// Keeps the marks of the cells that a change has emptied, and returns whether there were any.
+    pub fn keep_emptied_marks(&mut self, before: &Columns, after: &Columns) -> bool {
+        let mut has_kept = false;
+        for (name, text) in before.iter().filter(|(name, _)| after.get(name).is_none()) {
+            let column = ConsentColumn::in_list(name, false, false);
+            if column.is_some_and(|column| column.refusal(text).is_some())
+                && !self.has_no_in(name, text)
+            {
+                self.add(Answer::mark(name, Reply::No));
+                has_kept = true;
+            }
+        }
+        has_kept
+    }
+
+    pub fn has_marks(&self) -> bool {
+        self.iter().any(|answer| answer.question == Question::Mark)
+    }
+
+    /// Forgets the mark of a column that has got a new text, because that text is judged instead.
+    pub fn forget_mark(&mut self, column: &str) {
+        let name = mark_name(column);
+        self.0
+            .retain(|answer| answer.question != Question::Mark || answer.column != name);
+    }
+
+    /// Removes the cells, such as the status `unsubscribed`, that repeat a no which has been lifted
+    /// since `before`. They would go on stopping the person's messages.
+    pub fn remove_lifted_cells(&self, before: &Self, columns: &mut Columns) {
+        let is_lifted = |(name, text): &(&str, &str)| {
+            before.has_no_in(name, text) && !self.has_no_in(name, text)
+        };
+        if self != before && before.has(Reply::No) {
+            *columns = columns.iter().filter(|cell| !is_lifted(cell)).collect();
+        }
+    }
+
+    /// The answers stay in the order of their questions, so that equal ones have equal texts.
+    pub(super) fn add(&mut self, answer: Answer) {
+        let subject = (answer.question, answer.column.as_str());
+        let place = self
+            .0
+            .binary_search_by(|known| (known.question, known.column.as_str()).cmp(&subject));
+        match place {
+            Ok(place) if answer.reply > self.0[place].reply => self.0[place] = answer,
+            Ok(_) => {}
+            Err(place) => {
+                self.0.insert(place, answer);
+                // Marks come last.
+                self.0.truncate(MAX_ANSWERS);
+            }
+        }
+    }
+
+    fn only(&self, keeps: &dyn Fn(&Answer) -> bool) -> Self {
+        Self(
+            self.iter()
+                .filter(|answer| keeps(answer))
+                .cloned()
+                .collect(),
+        )
+    }
+
+    /// Whether a cell is a clear no, and these answers have that no, too.
+    fn has_no_in(&self, column: &str, text: &str) -> bool {
+        let denied = ConsentColumn::named(column)
+            .filter(|column| column.read(text) == Some(Consent::Denied));
+        denied.map(Question::of).is_some_and(|question| {
+            let mut answers = self.iter();
+            answers.any(|answer| answer.question == question && answer.reply == Reply::No)
+        })
+    }
+}
+
+/// The alternate form `{:#}` includes the imports.
+impl fmt::Display for Answers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (place, answer) in self.iter().enumerate() {
+            f.write_str(if place == 0 { "" } else { "; " })?;
+            answer.fmt(f)?;
+        }
+        Ok(())
+    }
+}
+
+impl From<String> for Answers {
+    fn from(text: String) -> Self {
+        Self::parse(&text)
+    }
+}
+
+impl From<Answers> for String {
+    fn from(answers: Answers) -> Self {
+        format!("{answers:#}")
+    }
+}
+
+/// Whether an answer takes back an earlier no, or settles an earlier unclear answer.
+fn replaces(answer: &Answer, earlier: &Answer) -> bool {
+    let is_asked_again = answer.question.lifts(earlier.question) && answer.column == earlier.column;
+    let is_same_import = earlier.import.is_some() && earlier.import == answer.import;
+    is_asked_again
+        && match earlier.reply {
+            Reply::No => answer.reply == Reply::Yes && !is_same_import,
+            Reply::Unclear => matches!(answer.reply, Reply::Yes | Reply::EarlierYes),
+            _ => false,
+        }
+}

@@ -1,0 +1,81 @@
+//! The questions that columns of consent ask, and which yes takes back which no.
+
+use super::{ConsentColumn, Kind, Medium};
+
+crate::listed_enum! {
+    /// Two columns ask the same question if they are about the same channel and the same messages,
+    /// whatever their names are.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Question {
+        WhatsApp => "whatsapp",
+        WhatsAppMarketing => "whatsapp_marketing",
+        /// The column names no channel, as `Opt-in` and `Do not contact` do.
+        Messages => "messages",
+        Marketing => "marketing",
+        /// A status such as `subscribed` does not say to what, so it answers no other question.
+        Status => "status",
+        MarketingStatus => "marketing_status",
+        /// The no behind an opt-out from an import of version 0.6, which did not record the column.
+        Unrecorded => "unrecorded",
+        Sms => "sms",
+        SmsMarketing => "sms_marketing",
+        /// Only a column that the sender has declared asks this.
+        EmailMarketing => "email_marketing",
+        /// A status or tag such as `Blocked`. Each column is a question of its own.
+        Mark => "column",
+    }
+}
+
+impl Question {
+    /// Returns the question that a column asks, if its cell is an answer and not only a mark.
+    pub(super) fn of(column: ConsentColumn) -> Self {
+        let (for_all, for_marketing) = match column.medium {
+            Some(Medium::WhatsApp) => (Self::WhatsApp, Self::WhatsAppMarketing),
+            Some(Medium::Sms) => (Self::Sms, Self::SmsMarketing),
+            Some(Medium::Email) => (Self::EmailMarketing, Self::EmailMarketing),
+            None if column.kind == Kind::Status => (Self::Status, Self::MarketingStatus),
+            None => (Self::Messages, Self::Marketing),
+        };
+        if column.is_for_marketing {
+            for_marketing
+        } else {
+            for_all
+        }
+    }
+
+    /// Whether a no to this question is an opt-out of marketing.
+    pub const fn opts_out(self) -> bool {
+        !self.is_about_other_channel() && !matches!(self, Self::Mark)
+    }
+
+    pub const fn is_about_other_channel(self) -> bool {
+        matches!(self.medium(), Some(Medium::Sms | Medium::Email))
+    }
+
+    pub(super) const fn medium(self) -> Option<Medium> {
+        match self {
+            Self::WhatsApp | Self::WhatsAppMarketing => Some(Medium::WhatsApp),
+            Self::Sms | Self::SmsMarketing => Some(Medium::Sms),
+            Self::EmailMarketing => Some(Medium::Email),
+            _ => None,
+        }
+    }
+
+    pub(super) const fn is_for_marketing(self) -> bool {
+        !matches!(
+            self,
+            Self::WhatsApp | Self::Messages | Self::Status | Self::Sms
+        )
+    }
+
+    /// Whether a clear yes to this question takes back a no to the `earlier` one.
+    pub(super) fn lifts(self, earlier: Self) -> bool {
+        use Question::*;
+        match earlier {
+            Unrecorded => matches!(self, WhatsApp | WhatsAppMarketing | Messages | Marketing),
+            // A no to SMS only stands in for an answer about WhatsApp, so any yes to SMS will do.
+            Sms | SmsMarketing => matches!(self, Sms | SmsMarketing),
+            _ => self == earlier,
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! Reads what each cell of a row says about consent.
+
+use super::answer::mark_name;
+use super::{
+    Answer, Answers, Cell, Consent, ConsentColumn, Kind, Medium, Question, Reply, Row, Wanted,
+    is_date_of_consent, names_offers, says_no, says_yes,
+};
+use crate::column::condition::is_same_value;
+use crate::column::{is_question, items};
+use crate::suppression::OptOutScope;
+
+/// What one cell says, or one of the answers that a contact has stored.
+#[derive(Clone, Debug)]
+pub(super) struct Statement<'r> {
+    pub(super) column: &'r str,
+    pub(super) text: &'r str,
+    pub(super) consent: Consent,
+    pub(super) medium: Option<Medium>,
+    pub(super) is_for_marketing: bool,
+    /// Whether the sender has said what the cell means, so that it objects to nothing.
+    pub(super) is_decided: bool,
+    pub(super) is_stored: bool,
+    pub(super) overrides_sms: bool,
+    /// What an import of contacts stores of it.
+    pub(super) answer: Option<Answer>,
+}
+
+impl Statement<'_> {
+    /// Returns the messages to which it says no.
+    pub(super) const fn refusal(&self) -> Option<OptOutScope> {
+        self.consent.refusal(self.is_for_marketing)
+    }
+}
+
+pub(super) fn statements<'r>(row: &Row<'_, 'r>, wanted: Wanted) -> Vec<Statement<'r>> {
+    let mut all = Vec::new();
+    for cell in row.cells {
+        match cell.kind {
+            // A list of people to opt out is not limited by what they have once answered.
+            Some(column) if column.has_answers() && wanted.is_opted_out() => {}
+            Some(column) if column.has_answers() => add_stored(&mut all, cell, row, wanted),
+            Some(column) => all.extend(of_cell(column, cell, row, wanted)),
+            None => {}
+        }
+    }
+    all
+}
+
+fn of_cell<'r>(
+    column: ConsentColumn,
+    cell: &Cell<'r>,
+    row: &Row<'_, 'r>,
+    wanted: Wanted,
+) -> Option<Statement<'r>> {
+    let (consent, is_declared) = read(column, cell, row, wanted)?;
+    // The link in a column `Unsubscribe` is meant for the message.
+    let is_link = || cell.text.contains("://") || cell.text.starts_with("www.");
+    if consent == Consent::Unclear && (cell.is_shown || is_link()) {
+        return None;
+    }
+    let is_decided = row.only.decides(cell.column, cell.text);
+    let is_yes = matches!(consent, Consent::Dated | Consent::Given) && !cell.text.is_empty();
+    // Selecting a yes does not make it any less a yes, but `COLUMN=*` does.
+    let counts = !is_decided || (is_yes && !wanted.is_opted_out() && !row.is_ignored(cell.column));
+    let answers_clearly = is_declared || matches!(column.kind, Kind::OptIn | Kind::Status);
+    let reply = match consent {
+        Consent::Denied | Consent::Stopped => Some(Reply::No),
+        Consent::Unclear => Some(Reply::Unclear),
+        Consent::Dated => Some(Reply::EarlierYes),
+        Consent::Given if answers_clearly => Some(Reply::Yes),
+        _ => (is_yes && column.medium == Some(Medium::WhatsApp)).then_some(Reply::NoObjection),
+    };
+    let answer = |reply| match consent {
+        Consent::Stopped => Answer::mark(cell.column, reply),
+        _ => Answer::new(Question::of(column), reply),
+    };
+    Some(Statement {
+        column: cell.column,
+        text: cell.text,
+        consent,
+        medium: column.medium,
+        is_for_marketing: column.is_for_marketing,
+        is_decided,
+        is_stored: false,
+        overrides_sms: counts
+            && column.medium == Some(Medium::WhatsApp)
+            && (is_yes || consent == Consent::Denied),
+        answer: reply
+            .filter(|_| counts && wanted == Wanted::Contacts)
+            .map(answer),
+    })
+}
+
+/// Also returns whether the sender has declared the column to be one of consent.
+fn read(
+    column: ConsentColumn,
+    cell: &Cell<'_>,
+    row: &Row<'_, '_>,
+    wanted: Wanted,
+) -> Option<(Consent, bool)> {
+    let (name, text) = (cell.column, cell.text);
+    // A cell of an export is what a contact had stored, and no new answer.
+    let is_stored = row.is_export && wanted == Wanted::Contacts && !column.is_certain();
+    match read_declared(column, cell) {
+        Some(Consent::Given) if is_stored => return Some((Consent::Dated, true)),
+        Some(consent) => return Some((consent, true)),
+        None => {}
+    }
+    // An import stores a no for all campaigns, so a question such as `Member?` is not enough.
+    if wanted == Wanted::Contacts && row.only.is_declined(name, "no") && names_offers(name) {
+        if says_yes(text) {
+            return Some((Consent::Given, true));
+        } else if says_no(text) {
+            return Some((Consent::Denied, true));
+        }
+    }
+    let consent = match column.read(text) {
+        Some(consent) if is_stored => consent.refusal(true).map(|_| Consent::Stopped)?,
+        // The question of a form may ask for consent, and opt-outs are removed only one by one.
+        None if wanted.is_opted_out() && is_question(name) && says_yes(text) => Consent::Unclear,
+        None if wanted.is_opted_out() && is_date_of_consent(name, text) => Consent::Dated,
+        consent => consent?,
+    };
+    Some((consent, false))
+}
+
+/// Returns `None` if the sender has not named the column's yes, or if the cell is read as without that.
+fn read_declared(column: ConsentColumn, cell: &Cell<'_>) -> Option<Consent> {
+    let (first, text) = (cell.declared_yes.first()?, cell.text);
+    let is_yes = |text: &str| cell.declared_yes.iter().any(|yes| is_same_value(yes, text));
+    if is_yes(text) {
+        // An empty cell lifts nothing.
+        return Some(if text.is_empty() {
+            Consent::Dated
+        } else {
+            Consent::Given
+        });
+    }
+    if column.is_certain() || column.refusal(text).is_some() {
+        return None;
+    }
+    // Under `Stop offers?`, it is the no that agrees.
+    let is_reversed = first.is_empty() || says_no(first);
+    Some(match (says_yes(text), says_no(text)) {
+        (false, false) if items(text).any(|tag| !tag.is_empty() && is_yes(tag)) => Consent::Given,
+        (false, false) => Consent::Unclear,
+        (begins_with_yes, _) if begins_with_yes != is_reversed => Consent::Given,
+        _ => Consent::Denied,
+    })
+}
+
+fn add_stored<'r>(
+    all: &mut Vec<Statement<'r>>,
+    cell: &Cell<'r>,
+    row: &Row<'_, 'r>,
+    wanted: Wanted,
+) {
+    for part in cell.text.split(';').filter(|part| !part.trim().is_empty()) {
+        // Somebody has edited the cell, and may have meant a no.
+        let unreadable = || Answer::new(Question::Marketing, Reply::Unclear);
+        let answer = Answer::parse(part).unwrap_or_else(unreadable);
+        let mut ignored = row.only.columns().filter(|name| row.is_ignored(name));
+        let is_decided = answer.question == Question::Mark
+            && ignored.any(|name| mark_name(name) == answer.column);
+        let statement = of_stored(answer, cell.column);
+        all.push(Statement {
+            is_decided,
+            answer: statement
+                .answer
+                .filter(|_| !is_decided && wanted == Wanted::Contacts),
+            ..statement
+        });
+    }
+}
+
+pub(super) fn of_answers(answers: &Answers) -> Vec<Statement<'static>> {
+    let statement = |answer: &Answer| of_stored(answer.clone(), "");
+    answers.iter().map(statement).collect()
+}
+
+fn of_stored(mut answer: Answer, column: &str) -> Statement<'_> {
+    let question = answer.question;
+    let consent = match answer.reply {
+        Reply::No if question != Question::Mark => Consent::Denied,
+        // Like a mark, an unclear answer is a guess, which stops marketing at most.
+        Reply::No | Reply::Unclear => Consent::Stopped,
+        _ => Consent::Dated,
+    };
+    if consent == Consent::Dated {
+        answer.reply = Reply::EarlierYes;
+    }
+    Statement {
+        column,
+        text: "",
+        consent,
+        medium: question.medium().or_else(|| Medium::of(&answer.column)),
+        is_for_marketing: question.is_for_marketing(),
+        is_decided: false,
+        is_stored: true,
+        overrides_sms: question.medium() == Some(Medium::WhatsApp) && consent != Consent::Stopped,
+        answer: Some(answer),
+    }
+}

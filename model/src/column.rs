@@ -15,6 +15,7 @@ mod filter;
 mod language;
 mod names;
 mod nested;
+mod tags;
 mod values;
 
 pub use answers::is_question;
@@ -24,11 +25,12 @@ pub use condition::{Condition, Operator};
 pub use consent::{Consent, ConsentColumn, declines_offers, is_consent};
 pub use contact::{ContactColumn, person_name};
 pub use filter::{
-    DateOrder, Filter, Fit, LocalDate, Uncompared, is_clear_date, without_group_mark,
+    DateOrder, Filter, Fit, LocalDate, Uncompared, is_clear_date, value_key, without_group_mark,
 };
 pub use language::choose_language;
 pub use names::{Admission, ColumnNames};
 pub use nested::nested_answers;
+use tags::items;
 pub use values::{ColumnValues, CountedColumn, ValueCounts};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or
@@ -132,11 +134,6 @@ fn letters(name: &str) -> impl Iterator<Item = char> {
 fn plain(text: &str) -> impl Iterator<Item = char> {
     let letters = text.chars().filter(|it| !is_accent(*it));
     letters.flat_map(char::to_lowercase).map(plain_letter)
-}
-
-/// Splits a cell that lists several things, such as the tags `VIP, Newsletter`.
-fn items(cell: &str) -> impl Iterator<Item = &str> {
-    cell.split([',', ';', '|', '،', '\n'])
 }
 
 /// Returns whether a character is a combining accent, an Arabic vowel sign or the Arabic extender.

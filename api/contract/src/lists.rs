@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
-pub use zajil_model::column::{Condition, DateOrder, Operator};
+pub use zajil_model::column::{Condition, DateOrder, Operator, value_key};
 use zajil_model::column::{CountedColumn, Uncompared};
 use zajil_model::problem::{self, Problem};
 
@@ -109,9 +109,9 @@ pub struct ColumnSummary {
 /// A value of a column, and how often it occurs.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ValueCount {
-    /// The text of the cells.
+    /// The text of the cells, or one of their tags. A date has no time.
     pub value: String,
-    /// Rows with this value.
+    /// Rows that a condition with `=` and this value selects.
     pub rows: u64,
 }
 

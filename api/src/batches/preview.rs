@@ -123,6 +123,7 @@ fn show_preview(
     } = preview.progress;
     let text = &preview.record().text;
     let sample = |(row, message): &(u64, Message)| show_sample(*row, message, text);
+    let counted = tally.survey.counts.columns(only.date_order());
     Preview {
         languages: show_languages(&preview),
         time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
@@ -143,7 +144,7 @@ fn show_preview(
         left_out: tally.left_out + preview.progress.overruled,
         capped: preview.capped,
         answer_columns: tally.answer_columns(&only),
-        column_values: Vec::from_iter(tally.survey.counts.columns().into_iter().map(Into::into)),
+        column_values: Vec::from_iter(counted.into_iter().map(Into::into)),
         uncompared: only.uncompared().map(Into::into).collect(),
         consent_columns: tally.read_columns(&only),
         counts: PreviewCounts {

@@ -41,14 +41,18 @@ pub(super) async fn scan_contacts(call: &Call<ScanContacts>) -> Answer<ContactSc
         true
     };
     let step = selection.step(query.before, &mut count).await?;
-    if let Some(summary) = values.columns().pop().map(ColumnSummary::from) {
+    if let Some(summary) = values
+        .columns(query.date_order)
+        .pop()
+        .map(ColumnSummary::from)
+    {
         (found.values, found.has_more_values) = (summary.values, summary.has_more);
         let (value, rows) = (String::new(), summary.empty);
         found
             .values
             .extend((rows > 0).then_some(ValueCount { value, rows }));
     }
-    call.warn(selection.filter.warnings());
+    call.warn(selection.filter.final_warnings());
     Ok(ContactScan {
         checked: step.checked,
         total: step.total,

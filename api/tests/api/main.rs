@@ -24,6 +24,7 @@ mod descriptions;
 mod drafts;
 mod errors;
 mod exports;
+mod filter_values;
 mod graph;
 mod graph_lookups;
 mod graph_webhooks;

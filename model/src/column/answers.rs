@@ -52,7 +52,8 @@ fn has_answer(value: &str) -> bool {
     // `No 5 King Road` is an address.
     let has_digits = value.contains(|it: char| it.is_ascii_digit());
     let first_word = value.split([' ', '-']).next().filter(|_| !has_digits);
-    items(value).chain(first_word).any(is_answer_word)
+    items(value).any(|tag| is_answer_word(&tag))
+        || first_word.is_some_and(is_answer_word)
         || AGREEMENT.occurs_in(&key(value))
         || value.split(' ').any(|word| NEGATIONS.has(&key(word)))
 }

@@ -1,5 +1,6 @@
 //! The conditions of the option `only`, with which a sender selects rows.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 
@@ -7,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::consent::says_yes;
 use super::filter::bound::Bound;
-use super::{are_same, items, plain};
-use crate::invisible::is_invisible;
+use super::filter::value::{is_same_text, values_of};
+use super::{are_same, items};
 use crate::problem::{self, Problem};
 
 /// The value that takes every row.
@@ -137,19 +138,30 @@ impl Condition {
         says_yes(&self.value)
     }
 
-    /// Returns whether a cell has the value, alone or as one of several tags.
-    pub(super) fn has_value(&self, cell: &str) -> bool {
-        let is_tag = |item| !self.value.is_empty() && is_same_value(item, &self.value);
-        self.covers(cell)
-            || without_zero_cents(cell) == without_zero_cents(&self.value)
-            || items(cell).any(is_tag)
+    /// Returns the text of a value in quotes, such as `"1.10"`, which is no number or date.
+    pub(super) fn quoted_value(&self) -> Option<Cow<'_, str>> {
+        self.value.strip_prefix('"')?.strip_suffix('"')?;
+        let mut tags = items(&self.value);
+        tags.next().filter(|_| tags.next().is_none())
     }
 
     /// Returns whether the condition covers the whole cell, so that Zajil need not read it as
     /// consent. `Tags=VIP` takes the cell `VIP, Unsubscribed`, but does not decide what its second
     /// tag means.
     pub(super) fn covers(&self, cell: &str) -> bool {
-        self.value == ANY || is_same_value(cell, &self.value)
+        let quoted = self.quoted_value();
+        let wanted = quoted.as_deref().unwrap_or(&self.value);
+        self.is_whole_text(cell)
+            || match &values_of(cell)[..] {
+                [] => wanted.is_empty(),
+                [only] => is_same_text(only, wanted),
+                _ => false,
+            }
+    }
+
+    /// Returns whether the value is the cell as it stands, such as `Yes, please`, or takes any cell.
+    pub(super) fn is_whole_text(&self, cell: &str) -> bool {
+        self.value == ANY || is_same_text(cell, &self.value)
     }
 }
 
@@ -159,29 +171,10 @@ impl fmt::Display for Condition {
     }
 }
 
-/// Case, accents and spaces do not count. Punctuation does, because `A+` is not `A-`.
-pub(super) fn comparable(value: &str) -> impl Iterator<Item = char> {
-    plain(value).filter(|it| !it.is_whitespace() && !is_invisible(*it))
-}
-
-/// Turns `5.00` into `5`. Other zeros count: `007` may be a code, `1.10` a version, and `1.000` a
-/// thousand.
-fn without_zero_cents(value: &str) -> &str {
-    let whole = [".00", ",00", ".0"]
-        .into_iter()
-        .find_map(|zeros| value.strip_suffix(zeros));
-    whole
-        .filter(|whole| whole.parse::<i64>().is_ok())
-        .unwrap_or(value)
-}
-
-pub(super) fn is_same_value(one: &str, other: &str) -> bool {
-    one == other || comparable(one).eq(comparable(other))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::column::Filter;
 
     fn condition(text: &str) -> Condition {
         Condition::parse(text).unwrap()
@@ -226,12 +219,18 @@ mod tests {
             ("nao", "NÃO", true, true),
             ("A+", "A-", false, false),
             ("vip", "VIP; Unsubscribed", true, false),
+            ("Blocked", r#"["blocked"]"#, true, true),
+            ("", "[]", true, true),
             ("", "", true, true),
             ("", "VIP,", false, false),
             ("*", "Stopped", true, true),
         ] {
             let condition = condition(&format!("Column={value}"));
-            let found = (condition.has_value(cell), condition.covers(cell));
+            let mut filter = Filter::new(&[condition], None);
+            let found = (
+                filter.takes([("Column", cell)]),
+                filter.decides("Column", cell),
+            );
             assert_eq!(found, (takes, decides), "{value} {cell}");
         }
     }

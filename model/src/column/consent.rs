@@ -270,14 +270,13 @@ fn is_name_of_stop_flag(name: &str) -> bool {
 /// This runs for every cell that has no other use, so ids, dates and email addresses are skipped
 /// before any letter is converted.
 fn has_stop_mark(cell: &str) -> bool {
-    let is_words = |item: &&str| {
+    let is_words = |item: &str| {
         (1..=MAX_MARK_BYTES).contains(&item.len())
             && !item.bytes().any(|it| it.is_ascii_digit() || it == b'@')
     };
     let is_mark = |word: &str| OPT_OUT.has(word) || STOP_MARKS.has(word);
-    // Google Contacts separates its labels with three colons.
-    let tags = items(cell).flat_map(|item| item.split(":::"));
-    tags.filter(is_words).map(key).any(|word| {
+    let tags = items(cell).filter(|tag| is_words(tag));
+    tags.map(|tag| key(&tag)).any(|word| {
         let bare = AROUND_STOP_MARKS.trim(&word);
         is_mark(&word) || (bare.len() < word.len() && is_mark(bare))
     })

@@ -7,21 +7,21 @@ use serde::{Deserialize, Serialize};
 
 use super::{Condition, Operator, declines_offers};
 use crate::problem::{self, Problem};
-use bound::{Bound, Verdict};
+use column::{ColumnFilter, Test};
 
 pub(super) mod bound;
+mod column;
 mod dates;
+mod equality;
+mod findings;
 mod notation;
 mod numbers;
+pub(super) mod value;
 
 pub use dates::is_clear_date;
+pub use findings::Uncompared;
 pub use notation::{LocalDate, without_group_mark};
-
-/// Number of different cells that a warning names. A few show what is wrong with a column.
-const MAX_EXAMPLES: usize = 5;
-
-/// Characters of a cell that a warning shows: enough to find it in the list.
-const EXAMPLE_CHARS: usize = 60;
+pub use value::value_key;
 
 crate::listed_enum! {
     /// How to read a date such as 03/04/2027.
@@ -49,39 +49,6 @@ pub struct Filter {
     order: Option<DateOrder>,
 }
 
-/// The filled cells of a column that are not the date or number which a condition asks for.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Uncompared {
-    pub column: String,
-    pub cells: u64,
-    pub examples: Vec<String>,
-}
-
-#[derive(Clone, Debug, Default)]
-struct ColumnFilter {
-    /// At least one.
-    tests: Vec<Test>,
-    /// The name as the rows write it, once one has had this column.
-    found_as: Option<String>,
-    uncompared: Uncompared,
-    /// The first cell with the verdict of the same name.
-    ambiguous_date: Option<String>,
-    by_decimal_mark: Option<String>,
-    other_order: Option<String>,
-    ambiguous_number: Option<String>,
-}
-
-#[derive(Clone, Debug)]
-struct Test {
-    condition: Condition,
-    /// `None` for `=` and `!=`.
-    bound: Option<Bound>,
-    /// The date of `=` or `!=`. Without a date order, these compare texts, as they do in 0.5.
-    day: Option<Bound>,
-    /// Whether a cell has had the value, or has met the bound.
-    has_hit: bool,
-}
-
 impl Filter {
     pub fn new(conditions: &[Condition], order: Option<DateOrder>) -> Self {
         let mut columns: Vec<ColumnFilter> = Vec::new();
@@ -91,23 +58,17 @@ impl Filter {
                 .position(|own| condition.is_about(own.name()));
             let place = known.unwrap_or(columns.len());
             columns.extend(known.is_none().then(ColumnFilter::default));
-            let bound = condition.bound().and_then(Result::ok);
-            if order.is_none() && bound.is_some_and(Bound::is_ambiguous) {
-                columns[place].ambiguous_date = Some(condition.value.clone());
-            }
-            let day = order.and_then(|_| Bound::parse(&condition.value).ok());
-            columns[place].tests.push(Test {
-                condition: condition.clone(),
-                bound,
-                day: day.filter(|day| matches!(day, Bound::Date(_))),
-                has_hit: false,
-            });
+            columns[place].add(condition, order);
         }
         Self { columns, order }
     }
 
     pub const fn is_empty(&self) -> bool {
         self.columns.is_empty()
+    }
+
+    pub const fn date_order(&self) -> Option<DateOrder> {
+        self.order
     }
 
     /// Returns whether a row meets the conditions. Each cell is the name of a column and a text.
@@ -160,7 +121,7 @@ impl Filter {
             {
                 return Err(problem::operator_in_name(name).at("only"));
             }
-            if let Some(cell) = &own.ambiguous_date {
+            if let Some(cell) = &own.findings.ambiguous_date {
                 return Err(problem::date_order_needed(cell, name).at("date_order"));
             }
         }
@@ -168,26 +129,15 @@ impl Filter {
     }
 
     pub fn uncompared(&self) -> impl Iterator<Item = &Uncompared> {
-        let all = self.columns.iter().map(|own| &own.uncompared);
+        let all = self.columns.iter().map(|own| &own.findings.uncompared);
         all.filter(|uncompared| uncompared.cells > 0)
     }
 
     /// Warns of the cells that were not compared, or only with an assumption.
     pub fn warnings(&self) -> Vec<Problem> {
-        let mut warnings = Vec::from_iter(self.uncompared().map(Uncompared::warning));
-        for own in &self.columns {
-            let name = own.name();
-            if let Some(cell) = &own.other_order {
-                warnings.push(problem::date_order_contradicted(cell, name));
-            }
-            if let Some(cell) = &own.ambiguous_number {
-                warnings.push(problem::decimal_mark_needed(cell, name));
-            }
-            if let Some(cell) = &own.by_decimal_mark {
-                warnings.push(problem::decimal_mark_assumed(cell, name));
-            }
-        }
-        warnings
+        let doubts = self.columns.iter().flat_map(|own| &own.findings.warnings);
+        let uncompared = self.uncompared().map(Uncompared::warning);
+        uncompared.chain(doubts.cloned()).collect()
     }
 
     /// Warns of each value that no row has had, because it may be misspelt. `values` lists the
@@ -207,6 +157,27 @@ impl Filter {
             }
         }
         warnings
+    }
+
+    /// Returns [`Self::warnings`] and [`Self::unmet_conditions`], once all rows are judged.
+    pub fn final_warnings(&self) -> Vec<Problem> {
+        let values = |name: &str| {
+            let own = self.columns.iter().filter(|own| own.name() == name);
+            own.map(|own| own.findings.first_cells()).collect()
+        };
+        [self.warnings(), self.unmet_conditions(&values)].concat()
+    }
+
+    /// Returns for each condition whether a cell has had its value, or has met its bound.
+    pub fn hits(&self) -> Vec<bool> {
+        let tests = self.columns.iter().flat_map(|own| &own.tests);
+        tests.map(|test| test.has_hit).collect()
+    }
+
+    /// Takes over the [hits](Self::hits) of an equal filter that has judged earlier rows.
+    pub fn add_hits(&mut self, hits: &[bool]) {
+        let tests = self.columns.iter_mut().flat_map(|own| &mut own.tests);
+        tests.zip(hits).for_each(|(test, hit)| test.has_hit |= hit);
     }
 
     /// Returns the names of the columns that have conditions, as the rows write them.
@@ -234,102 +205,5 @@ impl Filter {
         self.choices(column).any(Condition::asks_for_yes)
             && !self.decides(column, cell)
             && declines_offers(column, cell)
-    }
-}
-
-impl Uncompared {
-    pub fn warning(&self) -> Problem {
-        let examples = Vec::from_iter(self.examples.iter().map(|cell| format!("`{cell}`")));
-        problem::cells_not_compared(self.cells, &self.column, examples.join(", "))
-    }
-
-    fn add(&mut self, cell: &str) {
-        self.cells += 1;
-        let end = cell.char_indices().nth(EXAMPLE_CHARS);
-        let example = end.map_or(cell, |(end, _)| &cell[..end]);
-        if self.examples.len() < MAX_EXAMPLES && self.examples.iter().all(|known| known != example)
-        {
-            self.examples.push(example.to_owned());
-        }
-    }
-}
-
-impl ColumnFilter {
-    fn name(&self) -> &str {
-        self.found_as
-            .as_ref()
-            .unwrap_or(&self.tests[0].condition.column)
-    }
-
-    fn judge(&mut self, cell: Option<(&str, &str)>, order: Option<DateOrder>) -> Fit {
-        if self.found_as.is_none() {
-            self.found_as = cell.map(|(name, _)| name.to_owned());
-        }
-        let text = cell.map_or("", |(_, text)| text.trim());
-        let (mut is_chosen, mut holds, mut is_uncompared) = (None, [true; 2], false);
-        let mut is_unclear = false;
-        let note = |first: &mut Option<String>| {
-            first.get_or_insert_with(|| text.to_owned());
-        };
-        for test in &mut self.tests {
-            let operator = test.condition.operator;
-            // The result with the day first, and with the month first.
-            let hits = match test.compare(text, order) {
-                None => {
-                    is_uncompared = !text.is_empty();
-                    [false; 2]
-                }
-                Some(Verdict::Certain(meets)) => [meets; 2],
-                Some(Verdict::ByDecimalMark(meets)) => {
-                    note(&mut self.by_decimal_mark);
-                    [meets; 2]
-                }
-                Some(Verdict::AmbiguousDate(meets)) => {
-                    note(&mut self.ambiguous_date);
-                    meets
-                }
-                Some(Verdict::OtherOrder) => {
-                    note(&mut self.other_order);
-                    is_unclear = true;
-                    continue;
-                }
-                Some(Verdict::AmbiguousNumber) => {
-                    note(&mut self.ambiguous_number);
-                    is_unclear = true;
-                    continue;
-                }
-            };
-            let is_hit = hits == [true; 2];
-            test.has_hit |= is_hit;
-            match operator {
-                Operator::Is => *is_chosen.get_or_insert(false) |= is_hit,
-                Operator::IsNot => holds = holds.map(|held| held && !is_hit),
-                _ => holds = [holds[0] && hits[0], holds[1] && hits[1]],
-            }
-        }
-        if is_uncompared || is_unclear {
-            if self.uncompared.cells == 0 {
-                self.uncompared.column = self.name().to_owned();
-            }
-            self.uncompared.add(text);
-        }
-        match (holds, is_chosen) {
-            ([false, false], _) | (_, Some(false)) => Fit::No,
-            ([true, true], _) if !is_unclear => Fit::Yes,
-            _ => Fit::Unclear,
-        }
-    }
-}
-
-impl Test {
-    fn compare(&self, cell: &str, order: Option<DateOrder>) -> Option<Verdict> {
-        if let Some(bound) = self.bound {
-            return bound.compare(cell, self.condition.operator, order);
-        }
-        let day = self
-            .day
-            .and_then(|day| day.compare(cell, Operator::Is, order));
-        let is_same = day == Some(Verdict::Certain(true)) || self.condition.has_value(cell);
-        Some(Verdict::Certain(is_same))
     }
 }

@@ -1,9 +1,13 @@
 //! Counts the values of columns in bounded memory, so that a sender can choose among them.
+//!
+//! The count of a value is the number of rows that a filter selects for it. So each tag of a cell
+//! counts by itself, and a time counts for its day.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
-use super::condition::comparable;
+use super::filter::value::{Value, values_of, without_time};
+use super::{DateOrder, says_no, says_yes, value_key};
 
 /// Number of spellings that are counted in a column: enough for the cities of a shop's customers.
 const MAX_SPELLINGS: usize = 200;
@@ -21,13 +25,9 @@ const MAX_COLUMN_BYTES: usize = 16_000;
 /// As many columns as a list can have. Each JSON row can bring new ones.
 const MAX_COLUMNS: usize = 200;
 
-/// The first different values of a column, with the number of cells that have each.
+/// The first different cells of a column.
 #[derive(Clone, Debug, Default)]
 pub struct ColumnValues {
-    counts: HashMap<String, u64>,
-    bytes: usize,
-    filled: u64,
-    has_uncounted: bool,
     first: Vec<String>,
     /// Whether there are values behind the first ones.
     pub(super) has_more: bool,
@@ -36,7 +36,7 @@ pub struct ColumnValues {
 /// The values of all columns of some rows.
 #[derive(Clone, Debug, Default)]
 pub struct ValueCounts {
-    columns: Vec<(String, ColumnValues)>,
+    columns: Vec<ColumnCounts>,
     rows: u64,
 }
 
@@ -51,52 +51,35 @@ pub struct CountedColumn {
     pub has_more: bool,
 }
 
+#[derive(Clone, Debug, Default)]
+struct ColumnCounts {
+    name: String,
+    cells: ColumnValues,
+    spellings: HashMap<String, Spelling>,
+    bytes: usize,
+    filled: u64,
+    has_uncounted: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Spelling {
+    rows: u64,
+    /// False as long as it was only a part of an answer, as `please` is in `Yes, please`.
+    is_offered: bool,
+}
+
 impl ColumnValues {
     pub fn add(&mut self, cell: &str) {
-        self.filled += u64::from(!cell.is_empty());
-        if let Some(count) = self.counts.get_mut(cell) {
-            *count += 1;
-            return;
-        }
-        let fits = self.counts.len() < MAX_SPELLINGS
-            && cell.len() <= MAX_VALUE_BYTES.min(MAX_COLUMN_BYTES - self.bytes);
-        self.has_uncounted |= !fits;
-        if fits {
-            self.bytes += cell.len();
-            self.counts.insert(cell.to_owned(), 1);
-        }
-        if !self.has_more
-            && !self
-                .first
-                .iter()
-                .any(|known| known.eq_ignore_ascii_case(cell))
-        {
-            self.has_more = !fits || self.first.len() == MAX_FIRST;
+        let is_same = |known: &String| known.eq_ignore_ascii_case(cell);
+        if !self.has_more && !self.first.iter().any(is_same) {
+            self.has_more = cell.len() > MAX_VALUE_BYTES || self.first.len() == MAX_FIRST;
             self.first.extend((!self.has_more).then(|| cell.to_owned()));
         }
     }
 
-    /// Returns a few values in the order of their first rows.
+    /// Returns a few whole cells in the order of their first rows.
     pub fn first(&self) -> &[String] {
         &self.first
-    }
-
-    /// Each value has its most frequent spelling.
-    fn by_frequency(&self) -> Vec<(String, u64)> {
-        let mut spellings = Vec::from_iter(self.counts.iter().filter(|(cell, _)| !cell.is_empty()));
-        spellings.sort_by_key(|(cell, count)| (Reverse(**count), *cell));
-        let (mut values, mut places) = (Vec::<(String, u64)>::new(), HashMap::new());
-        for (cell, count) in spellings {
-            let place = *places
-                .entry(String::from_iter(comparable(cell)))
-                .or_insert(values.len());
-            match values.get_mut(place) {
-                Some((_, sum)) => *sum += count,
-                None => values.push((cell.clone(), *count)),
-            }
-        }
-        values.sort_by_key(|(_, count)| Reverse(*count));
-        values
     }
 }
 
@@ -111,15 +94,16 @@ impl ValueCounts {
 
     pub fn get(&self, name: &str) -> Option<&ColumnValues> {
         let mut columns = self.columns.iter();
-        columns.find_map(|(known, values)| (known == name).then_some(values))
+        columns.find_map(|column| (column.name == name).then_some(&column.cells))
     }
 
-    pub fn columns(&self) -> Vec<CountedColumn> {
-        let counted = |(name, values): &(String, ColumnValues)| CountedColumn {
-            name: name.clone(),
-            values: values.by_frequency(),
-            empty: self.rows.saturating_sub(values.filled),
-            has_more: values.has_uncounted,
+    /// `order` is that of the filter in which the values would be used.
+    pub fn columns(&self, order: Option<DateOrder>) -> Vec<CountedColumn> {
+        let counted = |column: &ColumnCounts| CountedColumn {
+            name: column.name.clone(),
+            values: column.by_frequency(order),
+            empty: self.rows.saturating_sub(column.filled),
+            has_more: column.has_uncounted,
         };
         self.columns.iter().map(counted).collect()
     }
@@ -130,15 +114,82 @@ impl ValueCounts {
         let known = self.columns.len();
         let mut places = (usual_place..known).chain(0..usual_place.min(known));
         let place = places
-            .find(|place| self.columns[*place].0 == name)
+            .find(|place| self.columns[*place].name == name)
             .unwrap_or(known);
         if place == known && known < MAX_COLUMNS {
-            self.columns
-                .push((name.to_owned(), ColumnValues::default()));
+            self.columns.push(ColumnCounts {
+                name: name.to_owned(),
+                ..ColumnCounts::default()
+            });
         }
-        if let Some((_, values)) = self.columns.get_mut(place) {
-            values.add(text.trim());
+        if let Some(column) = self.columns.get_mut(place) {
+            column.add(text.trim());
         }
         place
+    }
+}
+
+impl ColumnCounts {
+    fn add(&mut self, cell: &str) {
+        self.cells.add(cell);
+        if cell.len() > MAX_VALUE_BYTES {
+            self.filled += 1;
+            self.has_uncounted = true;
+            return;
+        }
+        let mut values = values_of(cell);
+        self.filled += u64::from(!values.is_empty());
+        let is_answer = values.len() > 1
+            && cell.starts_with(char::is_alphabetic)
+            && (says_yes(cell) || says_no(cell));
+        if is_answer {
+            self.count(cell, true);
+        }
+        if values.len() > 1 {
+            let mut keys = HashSet::new();
+            values.retain(|value| keys.insert(value_key(without_time(value), None)));
+        }
+        for value in &values {
+            self.count(without_time(value), !is_answer);
+        }
+    }
+
+    fn count(&mut self, text: &str, is_offered: bool) {
+        let fits =
+            self.spellings.len() < MAX_SPELLINGS && self.bytes + text.len() <= MAX_COLUMN_BYTES;
+        if let Some(known) = self.spellings.get_mut(text) {
+            known.rows += 1;
+            known.is_offered |= is_offered;
+        } else if fits {
+            self.bytes += text.len();
+            self.spellings.insert(
+                text.to_owned(),
+                Spelling {
+                    rows: 1,
+                    is_offered,
+                },
+            );
+        } else {
+            self.has_uncounted = true;
+        }
+    }
+
+    /// Each value has its most frequent spelling.
+    fn by_frequency(&self, order: Option<DateOrder>) -> Vec<(String, u64)> {
+        let spellings = self.spellings.iter();
+        let mut all = Vec::from_iter(spellings.map(|(text, own)| (text, own, Value::read(text))));
+        all.sort_by_key(|(text, spelling, _)| (Reverse(spelling.rows), *text));
+        let (mut values, mut keys) = (Vec::new(), HashSet::new());
+        for (text, spelling, value) in &all {
+            if spelling.is_offered && keys.insert(value.key(order)) {
+                let selected = all.iter().filter(|(.., found)| value.selects(found, order));
+                values.push((
+                    (*text).clone(),
+                    selected.map(|(_, own, _)| own.rows).sum::<u64>(),
+                ));
+            }
+        }
+        values.sort_by_key(|(_, rows)| Reverse(*rows));
+        values
     }
 }

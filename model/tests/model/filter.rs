@@ -5,13 +5,13 @@ use zajil_model::column::{Condition, DateOrder, Filter, Fit, Operator, ValueCoun
 use zajil_model::problem::{self, code};
 
 /// `&` separates the conditions.
-fn filter(only: &str, order: Option<DateOrder>) -> Filter {
+pub(crate) fn filter(only: &str, order: Option<DateOrder>) -> Filter {
     let conditions = only.split('&').map(|text| Condition::parse(text).unwrap());
     Filter::new(&Vec::from_iter(conditions), order)
 }
 
 /// Returns the cells of the column `C` that the filter takes. `|` separates them.
-fn taken(filter: &mut Filter, cells: &str) -> String {
+pub(crate) fn taken(filter: &mut Filter, cells: &str) -> String {
     let taken = cells.split('|').filter(|cell| filter.takes([("C", *cell)]));
     Vec::from_iter(taken).join("|")
 }
@@ -169,12 +169,12 @@ fn known_values_are_counted_beyond_the_limit() {
     }
     counts.add([("Other", "x")].into_iter());
 
-    let city = counts.columns().remove(0);
+    let city = counts.columns(None).remove(0);
 
     assert_eq!(city.values[0], ("Abha".to_owned(), 3));
     assert_eq!(
         (city.values.len(), city.empty, city.has_more),
-        (198, 2, true)
+        (199, 2, true)
     );
 }
 
@@ -184,22 +184,6 @@ proptest! {
         for only in ["C<5.5&C>=5.5", "C<2026-06-01&C>=2026-06-01"] {
             prop_assert_eq!(taken(&mut filter(only, None), &cell), "");
         }
-    }
-}
-
-#[test]
-fn equal_values_may_differ_only_in_notation() {
-    let (cells, order) = (
-        "0.00|0,00|00|1.000|1.10|25/12/2026",
-        Some(DateOrder::DayFirst),
-    );
-    for (only, order, expected) in [
-        ("C=0", None, "0.00|0,00"),
-        ("C=1&C=1.1", None, ""),
-        ("C=2026-12-25", None, ""),
-        ("C=2026-12-25", order, "25/12/2026"),
-    ] {
-        assert_eq!(taken(&mut filter(only, order), cells), expected, "{only}");
     }
 }
 

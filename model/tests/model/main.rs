@@ -9,6 +9,7 @@ mod callbacks;
 mod claims;
 mod consent;
 mod day_cap;
+mod equality;
 mod filter;
 mod languages;
 mod lifecycle;

@@ -5,7 +5,7 @@ use super::{
     Answer, Answers, Cell, Consent, ConsentColumn, Kind, Medium, Question, Reply, Row, Wanted,
     is_date_of_consent, names_offers, says_no, says_yes,
 };
-use crate::column::condition::is_same_value;
+use crate::column::filter::value::is_same_text;
 use crate::column::{is_question, items};
 use crate::suppression::OptOutScope;
 
@@ -127,7 +127,7 @@ fn read(
 /// Returns `None` if the sender has not named the column's yes, or if the cell is read as without that.
 fn read_declared(column: ConsentColumn, cell: &Cell<'_>) -> Option<Consent> {
     let (first, text) = (cell.declared_yes.first()?, cell.text);
-    let is_yes = |text: &str| cell.declared_yes.iter().any(|yes| is_same_value(yes, text));
+    let is_yes = |text: &str| cell.declared_yes.iter().any(|yes| is_same_text(yes, text));
     if is_yes(text) {
         // An empty cell lifts nothing.
         return Some(if text.is_empty() {

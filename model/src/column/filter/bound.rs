@@ -5,7 +5,7 @@ use crate::column::Operator;
 use crate::problem::{self, Problem};
 
 /// A longer cell is no date or number. JavaScript writes the longest, with the name of the zone.
-const MAX_BYTES: usize = 160;
+pub(super) const MAX_BYTES: usize = 160;
 
 /// What a text means in each of two notations. At least one of them fits it.
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +34,12 @@ pub(super) enum Verdict {
     AmbiguousNumber,
 }
 
+impl Verdict {
+    pub(super) const fn is_met(self) -> bool {
+        matches!(self, Self::Certain(true) | Self::ByDecimalMark(true))
+    }
+}
+
 impl Readings {
     pub(super) fn new(values: [Option<i128>; 2]) -> Option<Self> {
         let is_ambiguous = matches!(values, [Some(one), Some(other)] if one != other);
@@ -49,7 +55,7 @@ impl Readings {
     }
 
     /// Returns the value in a notation, or else in the other one.
-    fn preferring(self, notation: usize) -> Option<i128> {
+    pub(super) fn preferring(self, notation: usize) -> Option<i128> {
         self.values[notation].or(self.values[1 - notation])
     }
 }
@@ -79,15 +85,26 @@ impl Bound {
         operator: Operator,
         order: Option<DateOrder>,
     ) -> Option<Verdict> {
-        let (bound, found) = match self {
+        let found = match self {
             _ if cell.len() > MAX_BYTES => return None,
-            Self::Date(bound) => (bound, dates::read(cell)?),
-            Self::Number(bound) => (bound, numbers::read(cell)?),
+            Self::Date(_) => dates::read(cell)?,
+            Self::Number(_) => numbers::read(cell)?,
         };
+        Some(self.compare_readings(found, operator, order))
+    }
+
+    /// The one comparison of all six operators. `found` is of the same kind as the bound.
+    pub(super) fn compare_readings(
+        self,
+        found: Readings,
+        operator: Operator,
+        order: Option<DateOrder>,
+    ) -> Verdict {
+        let (Self::Date(bound) | Self::Number(bound)) = self;
         let meets = [0, 1].map(|notation| {
             operator.holds(found.preferring(notation).cmp(&bound.preferring(notation)))
         });
-        Some(match (self, order) {
+        match (self, order) {
             (Self::Date(_), Some(order)) => match found.values[order as usize] {
                 Some(_) => Verdict::Certain(meets[order as usize]),
                 None => Verdict::OtherOrder,
@@ -100,6 +117,6 @@ impl Bound {
                 Some(other) => Verdict::ByDecimalMark(meets[1 - other]),
                 None => Verdict::AmbiguousNumber,
             },
-        })
+        }
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn read(cell: &str) -> Option<Readings> {
     }
     let full = |year| year + if year > LAST_SHORT_YEAR { 1900 } else { 2000 };
     let either = |year, one, other| Readings::new([day(year, other, one), day(year, one, other)]);
-    let certain = match parts(cell)? {
+    let certain = match parts(cell)?.0 {
         [Year(year), Short(month) | Month(month), Short(number)]
         | [Short(number), Month(month), Year(year)]
         | [Month(month), Short(number), Year(year)] => day(year, month, number),
@@ -54,7 +54,24 @@ pub(super) fn read(cell: &str) -> Option<Readings> {
 
 /// Returns whether a cell is a date that names its month, or begins with its year.
 pub fn is_clear_date(cell: &str) -> bool {
-    !matches!(parts(cell), Some([Part::Short(_), Part::Short(_), _])) && read(cell).is_some()
+    !matches!(parts(cell), Some(([Part::Short(_), Part::Short(_), _], _))) && read(cell).is_some()
+}
+
+/// Splits a date such as `2027-04-03 10:30` into its day and the rest.
+pub(super) fn split_behind_day(date: &str) -> Option<(&str, &str)> {
+    let (_, rest) = parts(date)?;
+    Some(date.split_at(date.len() - rest.len()))
+}
+
+/// Returns whether no time or word follows a date. Chinese and Arabic dates can end with a letter.
+pub(super) fn is_only_day(date: &str) -> bool {
+    parts(date).is_some_and(|(_, rest)| matches!(key(rest).as_str(), "" | "日" | "م"))
+}
+
+/// Returns whether a date is written like the version `1.2.30`.
+pub(super) fn may_be_version(date: &str) -> bool {
+    use Part::Short;
+    date.contains('.') && matches!(parts(date), Some(([Short(_), Short(_), Short(_)], _)))
 }
 
 /// `word` is a key.
@@ -69,7 +86,8 @@ fn day(year: u32, month: u32, day: u32) -> Option<i128> {
     YEARS.contains(&year).then_some(number)
 }
 
-fn parts(mut rest: &str) -> Option<[Part; 3]> {
+/// Also returns the text behind the parts.
+fn parts(mut rest: &str) -> Option<([Part; 3], &str)> {
     let (mut parts, mut found) = ([Part::Short(0); 3], 0);
     while found < parts.len() {
         let (before, digits, behind) = next_number(rest)?;
@@ -89,7 +107,7 @@ fn parts(mut rest: &str) -> Option<[Part; 3]> {
             4 => Part::Year(number),
             8 if found == 0 && behind.is_empty() => {
                 let (month, day) = (Part::Short(number / 100 % 100), Part::Short(number % 100));
-                return Some([Part::Year(number / 10_000), month, day]);
+                return Some(([Part::Year(number / 10_000), month, day], behind));
             }
             _ => return None,
         };
@@ -100,7 +118,7 @@ fn parts(mut rest: &str) -> Option<[Part; 3]> {
         behind.starts_with([':', 'h']) || matches!(key(behind).as_str(), "am" | "pm")
     };
     let ends_well = next_number(rest).is_none_or(|(_, _, behind)| is_time(behind));
-    ends_well.then_some(parts)
+    ends_well.then_some((parts, rest))
 }
 
 /// Splits a text before and behind its first run of digits.

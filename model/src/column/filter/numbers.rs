@@ -39,6 +39,16 @@ pub(super) fn read(cell: &str) -> Option<Readings> {
     Readings::new(['.', ','].map(|mark| Some(sign * scaled(&front[prefix.len()..], mark)?)))
 }
 
+/// Returns whether a text that reads as a number names something, as `007` and `SKU100` do. Such
+/// codes can be sorted, but `007` is not `7`, and `SKU100` is not `INV100`.
+pub(super) fn is_code(number: &str) -> bool {
+    let mut digits = number.chars().filter(|it| !is_invisible(*it)).map(digit);
+    let is_padded = digits.next() == Some(Some('0')) && digits.next().flatten().is_some();
+    let is_currency = |word: &str| CURRENCY_CODES.contains(word) || CURRENCIES.has(&key(word));
+    let mut words = number.split(|it: char| !it.is_ascii_uppercase());
+    is_padded || words.any(|word| word.len() == 3 && !is_currency(word))
+}
+
 fn scaled(text: &str, decimal_mark: char) -> Option<i128> {
     let marks = [decimal_mark, ARABIC_DECIMAL_MARK];
     let (whole, fraction) = text.split_once(marks).unwrap_or((text, ""));
@@ -85,6 +95,16 @@ fn is_unit(text: &str, signs: &[char]) -> bool {
         && month(&word).is_none();
     text.chars().all(fits) && (word.is_empty() || is_code || CURRENCIES.has(&word))
 }
+
+/// The codes of ISO 4217, and a few that exports still use.
+const CURRENCY_CODES: &str = "\
+    AED AFN ALL AMD ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BRL BSD BTN BWP \
+    BYN BZD CAD CDF CFA CHF CLP CNY COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP \
+    GBP GEL GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS INR IQD IRR ISK JMD JOD JPY KES KGS \
+    KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR \
+    MWK MXN MYR MZN NAD NGN NIO NIS NOK NPR NZD OMR PAB PEN PGK PHP PKR PLN PYG QAR RMB RON RSD \
+    RUB RWF SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD SSP STN SVC SYP SZL THB TJS TMT TND TOP TRY \
+    TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF XCD XCG XOF XPF YER ZAR ZMW ZWG";
 
 /// Names and abbreviations. Any code of three capital letters counts, too.
 static CURRENCIES: LazyLock<Words> = LazyLock::new(|| {

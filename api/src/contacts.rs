@@ -135,7 +135,7 @@ async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
             .await?
     };
     only.check()?;
-    call.warn(only.warnings());
+    call.warn(only.final_warnings());
     let has_more = page.items.len() > query.per_page;
     page.items.truncate(query.per_page);
     let next = page

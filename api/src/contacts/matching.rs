@@ -37,6 +37,8 @@ struct Cursor {
     checked: u64,
     matched: u64,
     changed: u64,
+    /// Which conditions the counted contacts have met, so that the last count can warn of the rest.
+    hits: Vec<bool>,
 }
 
 pub(super) async fn add_matching_contacts(
@@ -77,10 +79,11 @@ async fn step(call: &Context, body: MatchingContacts, action: Action) -> Answer<
     if !cursor.has_counted {
         columns::check_conditions(call, only).await?;
         let total = cursor.count(&mut selection).await?;
-        call.warn(selection.filter.warnings());
         if cursor.before.is_some() {
+            call.warn(selection.filter.warnings());
             return Ok(cursor.progress(total));
         }
+        call.warn(selection.filter.final_warnings());
         if let Some(expected) = body
             .expected
             .filter(|expected| expected.0 != cursor.matched)
@@ -157,6 +160,7 @@ impl Cursor {
             top: parts.next()?.parse().ok(),
             before: Some(parts.next()?.parse().ok()?),
             request: parts.next()?.parse().ok()?,
+            hits: parts.flat_map(str::chars).map(|hit| hit == '1').collect(),
         })
     }
 
@@ -170,8 +174,10 @@ impl Cursor {
         } = *self;
         let phase = u8::from(self.has_counted);
         let top = self.top.map(|id| id.to_string()).unwrap_or_default();
-        let text =
-            |before| format!("{phase}-{checked}-{matched}-{changed}-{top}-{before}-{request}");
+        let hits = String::from_iter(self.hits.iter().map(|hit| if *hit { '1' } else { '0' }));
+        let text = |before| {
+            format!("{phase}-{checked}-{matched}-{changed}-{top}-{before}-{request}-{hits}")
+        };
         ContactProgress {
             is_counting: !self.has_counted,
             checked: checked.min(total),
@@ -193,6 +199,8 @@ impl Cursor {
             true
         };
         let step = selection.step(self.before, &mut count).await?;
+        selection.filter.add_hits(&self.hits);
+        self.hits = selection.filter.hits();
         self.checked += step.checked;
         self.before = step.next;
         Ok(step.total)

@@ -136,6 +136,46 @@ async fn changes_reach_all_matches_above_a_thousand() {
 }
 
 #[tokio::test]
+async fn misspelt_value_gets_the_warning_of_a_campaign() {
+    let server = shop().await;
+    for path in ["/contacts", "/contacts/scan"] {
+        let misspelt = server.get(&format!("{path}?only=City!%3DAbah")).await;
+        let right = server.get(&format!("{path}?only=City!%3DAbha")).await;
+
+        let warning = misspelt.cause("condition_without_effect");
+        assert_eq!(warning["values"]["values"], "`Abha`, `Taif`", "{path}");
+        assert!(!right.has_cause("condition_without_effect"), "{path}");
+    }
+}
+
+#[tokio::test]
+async fn change_warns_of_values_that_no_step_has_met() {
+    let server = TestServer::new().await;
+    let rows = String::from_iter((0..21_000).map(|at| format!("\n+9665022{at:05},Jeddah")));
+    import(&server, "", &format!("phone,City{rows}")).await;
+    // Only the first step reads the newest contact.
+    import(&server, "", "phone,City\n+966501110001,Abha").await;
+    let mut body = json!({"only": ["City=Abha", "City=Tiaf"]});
+    let (mut steps, mut unmet) = (0, Vec::new());
+
+    while steps == 0 || !body["cursor"].is_null() {
+        let step = server
+            .post("/contact-groups/7/add-matching", body.clone())
+            .await;
+        body["cursor"] = step.data()["next_cursor"].take();
+        unmet.extend(
+            step.cause("condition_unmet")["values"]["condition"]
+                .as_str()
+                .map(str::to_owned),
+        );
+        steps += 1;
+    }
+
+    assert!(steps > 1);
+    assert_eq!(unmet, ["City=Tiaf"]);
+}
+
+#[tokio::test]
 async fn doubtful_deletion_deletes_nobody() {
     let server = shop().await;
     add_many(&server).await;

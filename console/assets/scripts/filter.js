@@ -93,7 +93,7 @@ function queryOf(form) {
  */
 function addValues(list, fresh) {
   if ("hasMore" in fresh.dataset) list.dataset.hasMore = "";
-  const key = (/** @type {HTMLElement} */ label) => label.dataset.key?.toLowerCase();
+  const key = (/** @type {HTMLElement} */ label) => label.dataset.same;
   const rows = (/** @type {HTMLElement} */ label) =>
     Number(all("small", label)[0].textContent?.replaceAll(",", ""));
   const known = new Map(all("label", list).map((label) => [key(label), label]));

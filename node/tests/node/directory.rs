@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::process::{Running, result, run, run_with, zajil};
+use super::process::{Running, result, run, run_with, stderr, zajil};
 
 const SARA: &str = "+966501234567";
 
@@ -52,6 +52,35 @@ fn known_contacts_join_and_leave_a_group() {
         1
     );
     assert_eq!(contact(&["group", "clear", "7"])["changed"], 1);
+}
+
+#[test]
+fn contact_commands_warn_of_a_misspelt_value_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let list = format!("phone,Labels\n{SARA},Customers ::: * myContacts\n");
+    run_with(folder.path(), &["contact", "import", "-"], list);
+    zajil(folder.path(), &["contact", "group", "create", "Others"]);
+
+    for (command, succeeds) in [
+        ("list", true),
+        ("count", true),
+        ("export", true),
+        ("group add-matching Others", true),
+        ("delete-matching", false),
+        ("delete-matching --expect 2", false),
+        ("delete-matching --expect 1", true),
+    ] {
+        let line = format!("contact {command} --only Labels!=Custmers");
+        let output = run(folder.path(), &Vec::from_iter(line.split(' ')));
+
+        let warnings = stderr(&output).matches("leaves no row out").count();
+        assert_eq!(
+            (warnings, output.status.success()),
+            (1, succeeds),
+            "{line}: {output:?}"
+        );
+    }
 }
 
 #[test]

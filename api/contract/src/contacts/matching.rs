@@ -56,7 +56,7 @@ pub struct ContactScan {
     /// Contacts that all steps of a scan read together.
     pub total: u64,
     /// The values of `column` among the matches of this step. An empty value stands for the
-    /// contacts without this column.
+    /// contacts without this column. A contact with several tags counts for each of them.
     pub values: Vec<ValueCount>,
     /// Whether the column has too many different values to list them all.
     pub has_more_values: bool,
@@ -94,7 +94,8 @@ routes! {
 
     /// Counts matching contacts and their values, in steps.
     ///
-    /// Repeat the request with `next_before` until that is null.
+    /// Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and
+    /// `condition_without_effect` hold for all contacts only if every step has them.
     ScanContacts {
         scan_contacts: GET "/contacts/scan",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
@@ -146,6 +147,7 @@ routes! {
     /// Deletes all matching contacts, in steps.
     ///
     /// Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+    /// To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
     DeleteMatchingContacts {
         delete_matching_contacts: POST "/contacts/delete-matching",
         access: KeyOrUser(Grant::CONTACTS, Sender),

@@ -15,6 +15,9 @@ use crate::view::filter::Filter;
 use crate::view::paging::ROWS;
 use crate::visit::Visit;
 
+/// Warnings that no contact meets a condition. They hold only if every step has them.
+const UNMET: [&str; 2] = [code::CONDITION_UNMET, code::CONDITION_WITHOUT_EFFECT];
+
 #[derive(Default)]
 pub(super) struct Matches {
     pub(super) rows: Vec<Contact>,
@@ -32,6 +35,9 @@ pub(super) struct Tally {
     pub(super) uncompared: Vec<UncomparedCells>,
     /// The first warning with each code.
     pub(super) warnings: Vec<Cause>,
+    /// The [`UNMET`] warnings that all steps so far have had.
+    #[serde(default)]
+    pub(super) unmet: Vec<Cause>,
     /// The contacts of the page.
     ids: Vec<u64>,
     /// Where the next step begins.
@@ -99,10 +105,10 @@ impl Matches {
         rows.extend(step.contacts);
         rows.truncate(ROWS);
         tally.ids = rows.iter().map(|contact| contact.id).collect();
+        tally.note(step.uncompared, reply.causes);
         tally.matched = tally.matched.saturating_add(step.matched);
         tally.checked = tally.checked.saturating_add(step.checked);
         tally.before = step.next_before;
-        tally.note(step.uncompared, reply.causes);
         let shown = passed + rows.len() as u64;
         let last = rows.last().filter(|_| tally.matched > shown);
         Ok(Self {
@@ -128,6 +134,7 @@ impl Tally {
         tally.filter(|_| request.is_poll())
     }
 
+    /// Must be called before `checked` counts the step.
     fn note(&mut self, uncompared: Vec<UncomparedCells>, warnings: Vec<Cause>) {
         for new in uncompared {
             match self
@@ -139,11 +146,46 @@ impl Tally {
                 None => self.uncompared.push(new),
             }
         }
-        for new in warnings {
+        let is_unmet = |cause: &Cause| UNMET.contains(&cause.code.as_str());
+        let (mut unmet, others): (Vec<_>, Vec<_>) = warnings.into_iter().partition(is_unmet);
+        for cause in &mut unmet {
+            // The rest differs between steps, and would lengthen the address of the next one.
+            cause.values.retain(|name, _| name == "condition");
+            cause.message.clear();
+        }
+        unmet.retain(|cause| self.checked == 0 || self.unmet.contains(cause));
+        self.unmet = unmet;
+        for new in others {
             let is_known = self.warnings.iter().any(|known| known.code == new.code);
             if !is_known && new.code != code::CELLS_NOT_COMPARED {
                 self.warnings.push(new);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn unmet(condition: &str, values: &str) -> Cause {
+        let values = [("condition", condition), ("values", values)];
+        Cause {
+            code: code::CONDITION_UNMET.to_owned(),
+            values: values.map(|(name, text)| (name.into(), text.into())).into(),
+            ..Cause::default()
+        }
+    }
+
+    #[test]
+    fn condition_is_unmet_only_if_no_step_meets_it() {
+        let mut tally = Tally::default();
+
+        tally.note(Vec::new(), vec![unmet("C=a", "b"), unmet("C=x", "b")]);
+        tally.checked = 1_000;
+        tally.note(Vec::new(), vec![unmet("C=b", "a"), unmet("C=x", "a")]);
+
+        let conditions = tally.unmet.iter().map(|cause| &cause.values["condition"]);
+        assert_eq!(Vec::from_iter(conditions), ["C=x"]);
     }
 }

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::causes::code;
-use zajil_contract::lists::ColumnSummary;
+use zajil_contract::lists::{ColumnSummary, value_key};
 
 use super::{Comparison, Filter, Operand, Rule};
 use crate::failure::Failure;
@@ -31,6 +31,13 @@ struct Choice<'a> {
     value: &'a str,
     rows: Option<u64>,
     is_ticked: bool,
+}
+
+impl Choice<'_> {
+    /// Lets a script add up steps that spell a value differently, such as `50` and `50.00`.
+    fn key(&self) -> String {
+        value_key(self.value, None)
+    }
 }
 
 impl askama::filters::HtmlSafe for FilterEditor<'_> {}

@@ -54,6 +54,24 @@ async fn selected_contacts_join_leave_and_are_deleted() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn list_warns_of_a_condition_that_excludes_nobody() -> Result<()> {
+    let shop = Shop::open().await?;
+    shop.save(
+        "/contacts/import",
+        "country=SA\nphone,Tags\n0501110001,vip|new",
+    )
+    .await;
+
+    for (tag, warns) in [("vip", false), ("vpi", true)] {
+        let path = format!("/console/contacts?only=Tags!%3D{tag}");
+        let page = shop.admin.get(&path).await.text();
+
+        assert_eq!(page.contains("leaves nobody out"), warns, "{page}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn older_form_changes_only_the_edited_columns() -> Result<()> {
     let shop = Shop::open().await?;
     let list = "country=SA\nphone,City,Size,Tier\n0501110001,Abha,M,Gold";

@@ -8,14 +8,15 @@ use anyhow::Result;
 use clap::Args;
 use serde_json::json;
 use zajil_client::Reply;
-use zajil_contract::causes::code;
 use zajil_contract::contacts::{Contact, ExportContacts, ListContacts, ScanContacts};
 use zajil_contract::lists::ValueCount;
+use zajil_model::column::value_key;
 
 use super::group;
 use crate::client::{Client, NodeClient};
 use crate::command::download::{Readers, download};
 use crate::command::filter::FilterArgs;
+use crate::command::list_file::warnings::BlockWarnings;
 use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
@@ -41,7 +42,7 @@ pub struct Choice {
 #[derive(Default)]
 pub(super) struct Counts {
     pub(super) matched: u64,
-    /// By the value in lower case, because each step has its own spelling of it.
+    /// By the key of the value, because each step has its own spelling of it.
     values: BTreeMap<String, ValueCount>,
     has_more_values: bool,
     /// Numbers of cells by their column.
@@ -69,18 +70,21 @@ impl Choice {
     }
 
     pub(super) async fn export(mut self, client: &NodeClient, file: Option<&Path>) -> Result<()> {
-        let group = group::find(client, self.group.as_deref()).await?;
-        loop {
-            let call = ExportContacts::call()
-                .search(&self.search)
-                .group_id(group)
-                .only(&self.filter.only)
-                .date_order(&self.filter.date_order);
-            match download(client, call, file, Readers::Owner).await {
-                Err(error) => self.filter.ask_date_order(error)?,
-                done => return done,
-            }
+        self.check_filter(client).await?;
+        let call = ExportContacts::call()
+            .search(&self.search)
+            .group_id(group::find(client, self.group.as_deref()).await?)
+            .only(&self.filter.only)
+            .date_order(&self.filter.date_order);
+        download(client, call, file, Readers::Owner).await
+    }
+
+    /// Prints the warnings of the filter and asks its question, before a command acts on it.
+    pub(super) async fn check_filter(&mut self, client: &NodeClient) -> Result<()> {
+        if !self.filter.only.is_empty() {
+            self.count(client, None).await?;
         }
+        Ok(())
     }
 
     pub(super) async fn print_count(
@@ -125,21 +129,20 @@ impl Choice {
             .date_order(&self.filter.date_order)
             .column(by);
         let (mut counts, mut checked, mut before) = (Counts::default(), 0, None::<u64>);
-        let (mut progress, mut warnings) =
-            (Progress::new(Some(0), "contacts read"), BTreeMap::new());
+        let (mut progress, mut warnings) = (
+            Progress::new(Some(0), "contacts read"),
+            BlockWarnings::default(),
+        );
         loop {
             let reply = client.call(call.clone().before(before)).await?;
-            warnings.extend(
-                reply
-                    .causes
-                    .into_iter()
-                    .map(|cause| (cause.code, cause.message)),
-            );
+            warnings.add(&reply.causes);
             let step = reply.data;
             counts.matched += step.matched;
             counts.has_more_values |= step.has_more_values;
             for count in step.values {
-                let known = counts.values.entry(count.value.to_lowercase());
+                let known = counts
+                    .values
+                    .entry(value_key(&count.value, self.filter.date_order));
                 known
                     .and_modify(|known| known.rows += count.rows)
                     .or_insert(count);
@@ -155,14 +158,7 @@ impl Choice {
             progress.set(checked, "");
         }
         drop(progress);
-        // The node counts the cells of only one step.
-        warnings.remove(code::CELLS_NOT_COMPARED);
-        warnings.values().for_each(|text| output::warning(text));
-        for (column, cells) in &counts.uncompared {
-            output::warning(&format!(
-                "Contacts that do not match, because their `{column}` cannot be compared: {cells}."
-            ));
-        }
+        warnings.print();
         Ok(counts)
     }
 }

@@ -40,13 +40,26 @@ impl Matching {
                 "nothing was deleted. Matching contacts: {matched}. To delete them, add --expect {matched}"
             );
             self.expect = Some(matched);
+        } else {
+            self.choice.check_filter(client).await?;
         }
-        self.change(client, &DeleteMatchingContacts::call, json)
+        self.run_steps(client, &DeleteMatchingContacts::call, json)
             .await
     }
 
     pub(super) async fn change<R: JsonRoute<Data = ContactProgress>>(
         mut self,
+        client: &NodeClient,
+        call: &dyn Fn(Fields<MatchingContacts>) -> Call<R>,
+        json: bool,
+    ) -> Result<()> {
+        self.choice.check_filter(client).await?;
+        self.run_steps(client, call, json).await
+    }
+
+    /// The caller has printed the warnings of the filter, which the steps only repeat.
+    async fn run_steps<R: JsonRoute<Data = ContactProgress>>(
+        self,
         client: &NodeClient,
         call: &dyn Fn(Fields<MatchingContacts>) -> Call<R>,
         json: bool,
@@ -62,18 +75,7 @@ impl Matching {
         let ContactProgress {
             matched, changed, ..
         } = loop {
-            let reply = match client.call(call(body.clone())).await {
-                Ok(reply) => reply,
-                Err(error) => {
-                    self.choice.filter.ask_date_order(error.into())?;
-                    body = body
-                        .date_order(&self.choice.filter.date_order)
-                        .cursor(None::<&str>);
-                    continue;
-                }
-            };
-            output::warnings(&reply);
-            let step = reply.data;
+            let step = client.call(call(body.clone())).await?.data;
             let Some(cursor) = &step.next_cursor else {
                 break step;
             };

@@ -8,13 +8,16 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 14] = [
+const OF_ANY_BLOCK: [&str; 16] = [
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
     code::CONTACT_ZONE_UNKNOWN,
     code::DATE_ORDER_CONTRADICTED,
     code::DECIMAL_MARK_NEEDED,
     code::DECIMAL_MARK_ASSUMED,
+    code::DATE_ORDER_UNKNOWN,
+    code::NUMBER_OR_TAGS,
+    code::NUMBER_OR_VERSION,
     code::COUNTRY_COLUMN_IGNORED,
     code::NUMBERS_ALSO_ABROAD,
     code::CONSENT_DOUBTED,

@@ -77,8 +77,8 @@ impl Batches {
         let reached = record.excluded_as_reached();
         let all_rows = reached.map(|batch| EarlierRows::of(batch, RowOutcome::All));
         let audience = Audience {
-            groups: Vec::new(),
             batches: all_rows.collect(),
+            ..Audience::default()
         };
         self.link_follow_up(record, &audience).await
     }

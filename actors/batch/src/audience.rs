@@ -1,7 +1,7 @@
-//! Reads an audience as the rows of a list: first its batches, then its groups.
+//! Reads an audience as the rows of a list: first its batches, then its contacts.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::slice;
+use std::{slice, vec};
 
 use rustc_hash::FxHashMap;
 use zajil_model::batch::attempts::Standing;
@@ -27,7 +27,7 @@ pub struct AudienceReader<'a> {
     batches: &'a Batches,
     account: AccountId,
     unread_batches: slice::Iter<'a, EarlierRows>,
-    unread_groups: slice::Iter<'a, i64>,
+    unread_groups: vec::IntoIter<Option<i64>>,
     source: Option<Source<'a>>,
     /// An exclusion needs no columns, and also covers rows that another attempt has.
     is_exclusion: bool,
@@ -87,7 +87,7 @@ impl Batches {
             batches: self,
             account,
             unread_batches: audience.batches.iter(),
-            unread_groups: audience.groups.iter(),
+            unread_groups: audience.groups_to_read().into_iter(),
             source: None,
             is_exclusion: false,
             target: None,
@@ -206,7 +206,7 @@ impl<'a> AudienceReader<'a> {
             .0
             .ports
             .directory
-            .group_members(account, *group)
+            .scan_contacts(account, group, None)
             .await?;
         let mut header = ContactHeader::default();
         if !self.is_exclusion {

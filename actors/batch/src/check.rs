@@ -141,7 +141,7 @@ impl BatchRecord {
     /// A retry has the definition of its first batch, but sends only to people of that batch.
     pub(super) fn adds_new_members(&self) -> bool {
         self.rules.audience_mode == AudienceMode::Growing
-            && !self.audience.groups.is_empty()
+            && self.audience.has_contacts()
             && self.retry_of.is_none()
     }
 

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use zajil_actors_records::directory::stored_accounts;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
@@ -55,14 +56,14 @@ pub fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
     }
 }
 
-/// Returns the unfinished batches whose checks read groups of contacts.
+/// Returns the unfinished batches whose checks read contacts.
 #[boxed]
 pub async fn batches_with_groups(rows: &dyn RowStore) -> Result<Vec<BatchId>, StoreError> {
     let reads_groups = |record: &BatchRecord| {
         let sources = [record.checked_audience(), record.checked_exclusions()];
         record.is_checked()
             && !record.life.state.is_ended()
-            && sources.iter().any(|sources| !sources.groups.is_empty())
+            && sources.iter().any(Audience::has_contacts)
     };
     let records = records_where(rows, reads_groups).await?;
     Ok(records.iter().map(|record| record.id).collect())

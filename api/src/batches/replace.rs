@@ -44,10 +44,11 @@ async fn replace(
     let batches = call.batches();
     let old = batches.replaceable(record).await?;
     let (revision, people) = Box::pin(revise(call, &old.record, body)).await?;
-    let mut to_read = revision.audience.clone();
-    if people == People::Same {
-        to_read.groups.clear();
-    }
+    let to_read = if people == People::Same {
+        revision.audience.only_batches()
+    } else {
+        revision.audience.clone()
+    };
     if !to_read.is_empty() {
         require_contacts(call)?;
     }

@@ -1,4 +1,4 @@
-//! Looks up the groups and batches of an audience that a request takes or excludes.
+//! Looks up the contacts and batches of an audience that a request takes or excludes.
 
 use zajil_actors::batch::BatchRecord;
 use zajil_contract::batches as contract;
@@ -30,6 +30,10 @@ impl SourceLookup<'_> {
                 .await?;
             audience.groups.push(group);
         }
+        if body.all_contacts == Some(true) {
+            self.check_all_contacts(&audience.groups).await?;
+            audience.all_contacts = true;
+        }
         let batches = body.batches.0.unwrap_or_default();
         let named = Vec::from_iter(batches.iter().map(|rows| rows.batch_id.unsigned_abs()));
         for (index, rows) in batches.into_iter().enumerate() {
@@ -57,6 +61,28 @@ impl SourceLookup<'_> {
                 return Err(self.wrong(field, problem::group_without_contacts()));
             }
             self.warnings.push(problem::group_empty(id));
+        }
+        Ok(())
+    }
+
+    /// Groups beside all contacts are refused, because they look as if they narrowed the audience.
+    async fn check_all_contacts(&self, groups: &[i64]) -> Answer<()> {
+        let wrong = |error| Err(self.wrong("all_contacts", error));
+        require_contacts(self.caller)?;
+        if self.is_exclusion() {
+            return wrong(problem::all_contacts_excluded());
+        }
+        if !groups.is_empty() {
+            return wrong(problem::all_contacts_with_groups());
+        }
+        // A node of 0.6 would ignore the field, and drop it when it stores the batch.
+        if !self.caller.is_upgraded().await {
+            return Err(problem::all_contacts_await_upgrade().into());
+        }
+        let (directory, account) = (self.caller.directory(), self.caller.account);
+        let mut contacts = directory.scan_contacts(account, None, None).await?;
+        if contacts.next_page(1).await?.is_empty() {
+            return wrong(problem::no_contacts());
         }
         Ok(())
     }
@@ -131,7 +157,7 @@ impl SourceLookup<'_> {
     ) -> Answer<()> {
         let (batches, id) = (self.caller.batches(), record.id);
         if !record.life.state.is_ended() {
-            let is_rest = self.path == "exclude." && rows.outcome == RowOutcome::Delivered;
+            let is_rest = self.is_exclusion() && rows.outcome == RowOutcome::Delivered;
             self.warnings.push(if is_rest {
                 problem::excluded_running(id)
             } else {
@@ -151,6 +177,10 @@ impl SourceLookup<'_> {
             }
         }
         Ok(())
+    }
+
+    fn is_exclusion(&self) -> bool {
+        self.path == "exclude."
     }
 
     fn wrong(&self, field: &str, error: Problem) -> ApiError {

@@ -376,8 +376,8 @@ async fn interrupted_audience_blocks_the_start_until_it_is_repeated() {
     let (id, batches) = (create(&server, batch("Hi")).await, server.engine.batches());
     let rows = EarlierRows::of(source, RowOutcome::All);
     let audience = Audience {
-        groups: Vec::new(),
         batches: vec![rows],
+        ..Audience::default()
     };
     let record = batches.record(server.account, id).await.unwrap();
     batches.begin_copy(&record, &audience).await.unwrap();

@@ -1,6 +1,7 @@
 //! Tests of the HTTP APIs as clients see them, with an engine and a store in memory.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod all_contacts;
 mod attempts;
 mod attempts_at_sending;
 mod audience_checks;
@@ -57,5 +58,6 @@ mod specification;
 mod statuses;
 mod stops;
 mod support;
+mod upgrade;
 mod users;
 mod webhooks;

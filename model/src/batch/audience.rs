@@ -1,4 +1,4 @@
-//! Audiences: groups of contacts and rows of earlier batches, which a batch takes or excludes.
+//! Audiences: contacts and rows of earlier batches, which a batch takes or excludes.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +24,9 @@ pub const MAX_EXCLUDED: usize = 10_000_000;
 pub struct Audience {
     pub groups: Vec<i64>,
     pub batches: Vec<EarlierRows>,
+    /// Acts as a group that has every contact of the account. Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_contacts: bool,
 }
 
 /// The definitions of the batches whose unsent rows a follow-up has copied. Its check applies them,
@@ -87,6 +90,7 @@ crate::listed_enum! {
 /// The kinds of sources. Every row of an audience stores its kind, so the stored names are short.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SourceKind {
+    /// A group, or all contacts.
     #[serde(rename = "g")]
     Group,
     #[serde(rename = "b")]
@@ -110,17 +114,48 @@ crate::listed_enum! {
 
 impl Audience {
     pub const fn sources(&self) -> usize {
-        self.groups.len() + self.batches.len()
+        self.groups.len() + self.batches.len() + self.all_contacts as usize
     }
 
     pub const fn is_empty(&self) -> bool {
         self.sources() == 0
     }
 
+    pub const fn has_contacts(&self) -> bool {
+        self.all_contacts || !self.groups.is_empty()
+    }
+
+    /// Returns the groups to read. `None` stands for all contacts, who include every group.
+    pub fn groups_to_read(&self) -> Vec<Option<i64>> {
+        if self.all_contacts {
+            vec![None]
+        } else {
+            self.groups.iter().copied().map(Some).collect()
+        }
+    }
+
+    #[must_use]
+    pub fn only_contacts(&self) -> Self {
+        Self {
+            groups: self.groups.clone(),
+            batches: Vec::new(),
+            all_contacts: self.all_contacts,
+        }
+    }
+
+    #[must_use]
+    pub fn only_batches(&self) -> Self {
+        Self {
+            batches: self.batches.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Adds the sources of another audience, except those that this one has already.
     pub fn add(&mut self, other: &Self) {
         add_missing(&mut self.groups, &other.groups);
         add_missing(&mut self.batches, &other.batches);
+        self.all_contacts |= other.all_contacts;
     }
 
     /// Whether both name the same sources, with or without their attempts.
@@ -130,6 +165,7 @@ impl Audience {
             ..rows.clone()
         };
         self.groups == other.groups
+            && self.all_contacts == other.all_contacts
             && self
                 .batches
                 .iter()
@@ -140,7 +176,7 @@ impl Audience {
     /// Whether a person who was copied from this kind of source can cease to belong to it.
     pub fn can_lose(&self, kind: SourceKind) -> bool {
         match kind {
-            SourceKind::Group => !self.groups.is_empty(),
+            SourceKind::Group => self.has_contacts(),
             SourceKind::Batch => self.batches.iter().any(|rows| rows.outcome.is_reaction()),
         }
     }
@@ -164,6 +200,7 @@ impl Inherited {
         for FilteredAudience { audience, .. } in &parts {
             rest.groups.retain(|group| !audience.groups.contains(group));
             rest.batches.retain(|rows| !audience.batches.contains(rows));
+            rest.all_contacts &= !audience.all_contacts;
         }
         parts.extend((!rest.is_empty()).then(|| rest.into()));
         parts

@@ -76,3 +76,30 @@ fn draft_is_changed_and_starts_within_its_limit() {
         "{shown}"
     );
 }
+
+#[test]
+fn all_contacts_are_an_explicit_choice() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let result = |line: &str| result(folder.path(), &Vec::from_iter(line.split(' ')));
+    let exit_code = |line: &str| {
+        let output = run(folder.path(), &Vec::from_iter(line.split(' ')));
+        output.status.code()
+    };
+    result("contact create +966501234561 --group 7");
+    result("contact create +966501234562");
+    let send = "campaign send --number my-instance --draft --content Hi";
+
+    let all = result(&format!("{send} --all-contacts"));
+    let group = result(&format!("{send} --group 7"))["id"].take();
+    let widened = result(&format!("campaign update {group} --all-contacts"));
+
+    assert_eq!([&all["taken"], &widened["taken"]], [2, 2]);
+    assert_eq!(all["name"], "All contacts");
+    let id = widened["id"].to_string();
+    let shown = zajil(folder.path(), &["campaign", "show", &id]);
+    assert!(shown.contains("all contacts"), "{shown}");
+    for wrong in ["", " --all-contacts --group 7", " --all-contacts list.csv"] {
+        assert_eq!(exit_code(&format!("{send}{wrong}")), Some(2), "{wrong}");
+    }
+}

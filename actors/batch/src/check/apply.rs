@@ -1,7 +1,6 @@
 //! The writing half of a check: skips the rows of people who have left, and adds new members.
 
 use zajil_actors_records::directory::Contact;
-use zajil_model::batch::audience::Audience;
 use zajil_model::batch::check::Standing;
 use zajil_model::refusal::Reason;
 
@@ -47,11 +46,8 @@ impl Check {
             return Ok(());
         }
         let (account, id) = (self.record.account, self.record.id);
-        let groups = Audience {
-            groups: self.record.audience.groups.clone(),
-            batches: Vec::new(),
-        };
-        let reader = self.batches.read_audience(account, &groups);
+        let contacts = self.record.audience.only_contacts();
+        let reader = self.batches.read_audience(account, &contacts);
         let (mut reader, mut rules) = (reader.for_batch(&self.record), self.member_rules().await?);
         let mut takes = |contact: &Contact, _: &[String]| rules.takes(contact);
         let mut upload = self

@@ -94,15 +94,16 @@ impl Check {
     pub(super) async fn read_findings(&self) -> Result<Findings, BatchError> {
         let mut findings = self.read_waiting_rows().await?;
         if self.seeks_new_members() || findings.all_rows().any(|row| row.source.is_some()) {
-            for (index, mut part) in self.record.checked_parts().into_iter().enumerate() {
+            for (index, part) in self.record.checked_parts().into_iter().enumerate() {
                 let seeks = index == 0 && self.seeks_new_members();
                 let mut filters = Vec::from_iter(
                     part.filters
                         .iter()
                         .map(|(only, order)| Filter::new(only, *order)),
                 );
-                let groups = std::mem::take(&mut part.audience.groups);
-                self.read_batches(&part.audience, &mut filters, seeks, &mut findings)
+                let (batches, groups) =
+                    (part.audience.only_batches(), part.audience.groups_to_read());
+                self.read_batches(&batches, &mut filters, seeks, &mut findings)
                     .await?;
                 self.read_members(&groups, &mut filters, seeks, &mut findings)
                     .await?;

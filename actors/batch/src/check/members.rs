@@ -55,7 +55,7 @@ impl Check {
 
     pub(super) async fn read_members(
         &self,
-        groups: &[i64],
+        groups: &[Option<i64>],
         filters: &mut [Filter],
         seeks_new_members: bool,
         findings: &mut Findings,
@@ -63,7 +63,7 @@ impl Check {
         let (directory, account) = (&self.batches.0.ports.directory, self.record.account);
         for group in groups {
             let rules = self.member_rules().await?;
-            let mut members = directory.group_members(account, *group).await?;
+            let mut members = directory.scan_contacts(account, *group, None).await?;
             while let contacts @ [_, ..] = &members.next_page(BLOCK_ROWS).await?[..] {
                 self.note_progress(contacts.len());
                 let addresses = Vec::from_iter(contacts.iter().map(|contact| contact.phone.into()));

@@ -23,8 +23,8 @@ async fn exclusions_and_cells_pass_through_other_nodes() {
     let (earlier, _) =
         create_batch_with_100_rows(&cluster, account, &instance, cluster.owner(&instance)).await;
     let all_of = |batch| Audience {
-        groups: Vec::new(),
         batches: vec![EarlierRows::of(batch, RowOutcome::All)],
+        ..Audience::default()
     };
     let engine = cluster.engine(cluster.other(&instance));
     let mut new = new_batch(std::slice::from_ref(&instance));
@@ -64,7 +64,7 @@ async fn repeated_audience_does_not_double_an_uncounted_block() {
     let (engine, batches) = (cluster.engine(owner), cluster.engine(owner).batches());
     let audience = Audience {
         groups: vec![1],
-        batches: Vec::new(),
+        ..Audience::default()
     };
     let record = batches.record(account, id).await.unwrap();
     batches.begin_copy(&record, &audience).await.unwrap();

@@ -182,8 +182,8 @@ async fn reminder_pauses_if_retention_has_deleted_its_source() {
         let write = RowWrite::put(key, rmp_serde::to_vec_named(&progress).unwrap());
         fixture.node.store.write(vec![write]).await.unwrap();
         let audience = Audience {
-            groups: Vec::new(),
             batches: vec![EarlierRows::of(source, outcome)],
+            ..Audience::default()
         };
         copy_audience(batches, account, id, &audience).await;
         let source = RowSource {

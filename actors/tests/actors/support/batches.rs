@@ -86,7 +86,7 @@ pub(crate) async fn club(
     }
     let audience = Audience {
         groups: vec![5],
-        batches: Vec::new(),
+        ..Audience::default()
     };
     (ids, audience)
 }

@@ -1,4 +1,4 @@
-//! Audiences in requests and responses: groups of contacts, and rows of earlier batches.
+//! Audiences in requests and responses: contacts, and rows of earlier batches.
 
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
@@ -26,6 +26,9 @@ request_body! {
         /// Ids of up to 20 groups.
         #[schema(max_items = 20)]
         group_ids: Option<AudienceGroups>,
+        /// Set this to true, in place of groups, for every contact of the account. It is not
+        /// possible in `exclude`. Default: false.
+        all_contacts: Option<bool>,
         /// Rows of up to 20 earlier batches.
         #[schema(max_items = 20)]
         batches: Items<EarlierRows, MAX_SOURCES, 0>,
@@ -79,6 +82,9 @@ pub struct AudienceGroups(pub Vec<i64>);
 pub struct Exclusion {
     /// Ids of groups of contacts.
     pub group_ids: Vec<i64>,
+    /// Whether the audience has every contact of the account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_contacts: bool,
     /// Rows of earlier batches.
     pub batches: Vec<ExcludedRows>,
 }
@@ -154,6 +160,7 @@ impl Exclusion {
         });
         (!excluded.is_empty()).then(|| Self {
             group_ids: excluded.groups.clone(),
+            all_contacts: excluded.all_contacts,
             batches: batches.collect(),
         })
     }

@@ -11,6 +11,7 @@ async fn person_who_is_erased_during_a_copy_gets_no_row() {
     let audience = Audience {
         groups: vec![5],
         batches: vec![rows],
+        ..Audience::default()
     };
     let (batches, mut read) = (server.engine.batches(), Vec::new());
     let mut reader = batches.read_audience(server.account, &audience);

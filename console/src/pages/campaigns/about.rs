@@ -25,7 +25,7 @@ pub(super) struct About {
     pub(super) warnings: Vec<Cause>,
 }
 
-/// A group, a file or a part of an earlier campaign.
+/// A group, all contacts, a file or a part of an earlier campaign.
 pub(super) struct Source {
     pub(super) name: String,
     /// Empty if there is no page to show.
@@ -94,6 +94,10 @@ async fn sources(
         });
     }
     let others = audience.group_ids.len() + audience.batches.len() - all.len();
+    all.extend(audience.all_contacts.then(|| Source {
+        name: visit.translate("All contacts").to_owned(),
+        link: "/console/contacts".to_owned(),
+    }));
     all.extend((others > 0).then(|| Source {
         name: visit.translate_with("and {} more", others),
         link: String::new(),

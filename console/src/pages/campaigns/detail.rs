@@ -144,6 +144,11 @@ impl CampaignPage<'_> {
         !self.is_retrying() && audience.is_some_and(|audience| !audience.group_ids.is_empty())
     }
 
+    fn has_all_contacts(&self) -> bool {
+        let audience = self.current.batch.audience.as_ref();
+        !self.is_retrying() && audience.is_some_and(|audience| audience.all_contacts)
+    }
+
     const fn has_ended(&self) -> bool {
         self.current.batch.ended_at.is_some()
     }

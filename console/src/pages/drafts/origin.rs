@@ -6,7 +6,7 @@ use zajil_contract::accounts::GetAccount;
 use zajil_contract::batches::{BatchContent, BatchSummary, Exclusion, GetBatch, GetBatchContent};
 use zajil_contract::overview::GetCampaign;
 
-use super::plan::{KEPT_LIST, exclusion_prefixes};
+use super::plan::{ALL_CONTACTS, KEPT_LIST, exclusion_prefixes};
 use super::{Step, schedule};
 use crate::failure::Failure;
 use crate::form::Form;
@@ -127,9 +127,11 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
     }
 }
 
-/// The steps offer either groups or one earlier campaign. Only the API can combine them.
+/// The steps offer either contacts or one earlier campaign. Only the API can combine them.
 fn take_audience(audience: &Exclusion, people: &mut Form) {
-    if let ([], [rows, ..]) = (&audience.group_ids[..], &audience.batches[..]) {
+    if audience.all_contacts {
+        people.set("source", ALL_CONTACTS);
+    } else if let ([], [rows, ..]) = (&audience.group_ids[..], &audience.batches[..]) {
         people.set("source", "campaign");
         people.set("batch_id", rows.batch_id);
         people.set("outcome", &rows.outcome);

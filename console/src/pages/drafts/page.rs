@@ -8,7 +8,7 @@ use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
 use zajil_contract::words::RowOutcome;
 
-use super::plan::{KEPT_LIST, Plan};
+use super::plan::{ALL_CONTACTS, KEPT_LIST, Plan};
 use super::{Step, tabs};
 use crate::failure::{Failure, Outcome};
 use crate::pages::campaigns::shown_cost;
@@ -239,6 +239,7 @@ impl StepPage<'_> {
         field
             .option("file", visit.translate("A list from a file"))
             .option("groups", visit.translate("Contact groups"))
+            .option(ALL_CONTACTS, visit.translate("All contacts"))
             .option(
                 "campaign",
                 visit.translate("Recipients of a previous campaign"),
@@ -288,6 +289,9 @@ impl StepPage<'_> {
 
     /// A form may still have the fields of a source that was chosen before.
     fn chosen_audience(&self) -> Vec<String> {
+        if self.plan.source() == ALL_CONTACTS {
+            return vec![self.visit.translate("All contacts").to_owned()];
+        }
         let mut all = self.chosen("");
         if self.visit.form.has("batch_id") {
             let campaign = all.split_off(all.len() - 1);

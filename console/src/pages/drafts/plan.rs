@@ -28,6 +28,9 @@ const NO_LINK: &str = "https://link.invalid/";
 /// The source of a campaign that is being edited, and keeps the rows of its file.
 pub(super) const KEPT_LIST: &str = "kept";
 
+/// The source of a campaign to every contact of the account.
+pub(super) const ALL_CONTACTS: &str = "all_contacts";
+
 pub(super) struct Plan {
     /// Has the stored forms in place of the fields of the request.
     pub(super) visit: Visit,
@@ -77,6 +80,8 @@ impl Plan {
                     .outcome("all");
                 Audience::fields().batches([rows])
             });
+        } else if plan.source() == ALL_CONTACTS {
+            plan.audience = Some(Audience::fields().all_contacts(true));
         } else if plan.source() != "file" {
             plan.audience = plan.read_audience(&[String::new()], plan.source()).await?;
         }
@@ -87,7 +92,7 @@ impl Plan {
         Ok(plan)
     }
 
-    /// `file`, `groups`, `campaign` or [`KEPT_LIST`].
+    /// `file`, `groups`, `campaign`, [`ALL_CONTACTS`] or [`KEPT_LIST`].
     pub(super) fn source(&self) -> &str {
         self.visit.form.optional("source").unwrap_or("file")
     }
@@ -281,7 +286,7 @@ impl Plan {
                     .find(call.recipient_column(form.optional("recipient_column")))
                     .await;
             }
-            "groups" => Some(contacts::columns::names(&self.visit).await?),
+            "groups" | ALL_CONTACTS => Some(contacts::columns::names(&self.visit).await?),
             _ => {
                 // A text without placeholders fits all rows. The real preview reports any error.
                 let batch = NewBatch::fields().name("-").content("-");

@@ -71,6 +71,36 @@ async fn copy_takes_the_group_as_it_is_now() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn all_contacts_are_chosen_without_a_group_and_copied() -> Result<()> {
+    let (scenario, user) = sender().await?;
+    let create = async |person: u8| {
+        let contact = json!({ "phone_number": format!("+96650111000{person}") });
+        api(&scenario, "POST", "/contacts", contact).await;
+    };
+    create(1).await;
+    let draft = prepare(&user, "step=recipients&source=groups").await;
+    let page = user.get(&format!("{draft}?step=recipients")).await.text();
+    assert_has(&page, r#"<option value="all_contacts""#);
+    let unticked = user.post(&format!("{draft}/start"), "revision=1").await;
+    assert_eq!(unticked.status, 422);
+
+    user.post(&draft, "step=recipients&source=all_contacts")
+        .await;
+    let review = user.get(&format!("{draft}?step=review")).await.text();
+    let first = schedule_for_tomorrow(&user, &draft).await;
+    create(2).await;
+    let second = review_and_start(&user, &copy(&user, &first).await).await;
+
+    assert_has(&review, "All contacts");
+    let page = user.get(&first).await.text();
+    assert_has(&page, "<bdi>All contacts</bdi>");
+    assert_has(&page, "To include new contacts");
+    assert_eq!(batch(&scenario, &first).await["taken"], 1);
+    assert_eq!(batch(&scenario, &second).await["taken"], 2);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn edit_keeps_the_list_and_sends_only_the_new_text() -> Result<()> {
     let (scenario, user) = sender().await?;
     let draft = prepare(&user, APPOINTMENTS).await;

@@ -1,5 +1,5 @@
-//! The options of `zajil campaign send` and `update` for groups and earlier batches, and the copy
-//! with its progress.
+//! The options of `zajil campaign send` and `update` for contacts and earlier batches, and the
+//! copy with its progress.
 
 use anyhow::Result;
 use clap::Args;
@@ -23,6 +23,10 @@ pub struct AudienceOptions {
     /// as {{name}}. Can be repeated.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
+    /// Send to every contact of the account instead of a file. This works like a group that has all
+    /// contacts, so --only and the exclusions apply.
+    #[arg(long, conflicts_with = "group")]
+    all_contacts: bool,
     /// Take the recipients from an earlier campaign instead of a file. For example, sale:not-read
     /// selects the people who have not read their message from campaign `sale`. The message can use
     /// the columns of the earlier list. OUTCOME is all, delivered, read, not-read, replied, tapped,
@@ -74,12 +78,14 @@ struct NamedRows {
 
 impl AudienceOptions {
     pub(super) async fn taken(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        fields(
-            client,
-            &self.group,
-            self.rows(client, &self.from_batch).await?,
-        )
-        .await
+        let rows = self.rows(client, &self.from_batch).await?;
+        let audience = fields(client, &self.group, rows).await?;
+        if !self.all_contacts {
+            return Ok(audience);
+        }
+        Ok(Some(
+            audience.unwrap_or_else(Audience::fields).all_contacts(true),
+        ))
     }
 
     pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
@@ -104,6 +110,7 @@ impl AudienceOptions {
         let rows = self.from_batch.first();
         let rows = rows.map(|rows| format!("batch {}: {}", rows.batch, rows.outcome));
         rows.or_else(|| self.group.first().cloned())
+            .or_else(|| self.all_contacts.then(|| "All contacts".to_owned()))
     }
 
     /// Returns what a command must repeat to resume the upload.
@@ -115,6 +122,7 @@ impl AudienceOptions {
             format!("--from-campaign={}:{outcome}{button}", rows.batch)
         });
         let flags = [
+            ("--all-contacts", self.all_contacts),
             ("--with-attempts", self.with_attempts == Some(true)),
             ("--with-attempts=false", self.with_attempts == Some(false)),
             ("--again", self.again),

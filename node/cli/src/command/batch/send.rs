@@ -28,13 +28,16 @@ use crate::command::{duration, explain_instances, lookup};
 use crate::exit::{Failure, UsageError};
 use crate::{input, output};
 
+/// The options that take the place of a file.
+const AUDIENCE_OPTIONS: [&str; 3] = ["group", "all_contacts", "from_batch"];
+
 /// Options of `zajil campaign send`.
 #[derive(Args, Debug)]
 pub struct SendArgs {
     /// File with the list of recipients, or `-` for standard input.
-    #[arg(required_unless_present_any = ["group", "from_batch"], conflicts_with_all = ["group", "from_batch"])]
+    #[arg(required_unless_present_any = AUDIENCE_OPTIONS, conflicts_with_all = AUDIENCE_OPTIONS)]
     pub file: Option<PathBuf>,
-    /// Groups and earlier campaigns.
+    /// Contacts and earlier campaigns.
     #[command(flatten)]
     pub audience: AudienceOptions,
     /// Column that contains the phone numbers [default: the column with a usual name, such as
@@ -252,7 +255,7 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
             audience::copy(
                 client,
                 id,
-                taken.context("name a file, a group or a campaign")?,
+                taken.context("name a file, a group or a campaign, or give --all-contacts")?,
             )
             .await
         }

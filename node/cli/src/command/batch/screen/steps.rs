@@ -43,6 +43,7 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
 pub(super) fn sources(audience: Option<&Exclusion>) -> String {
     let options = audience.map(options).unwrap_or_default();
     let words = options
+        .replace(" --all-contacts", ", all contacts")
         .replace(" --group=", ", group ")
         .replace(" --from-campaign ", ", campaign ");
     words.trim_start_matches(", ").to_owned()
@@ -78,7 +79,8 @@ fn options(audience: &Exclusion) -> String {
             rows.batch_id, rows.outcome
         )
     });
-    let mut options: String = groups.chain(batches).collect();
+    let all = audience.all_contacts.then(|| " --all-contacts".to_owned());
+    let mut options: String = all.into_iter().chain(groups).chain(batches).collect();
     if audience.batches.iter().any(|rows| rows.with_attempts) {
         options += " --with-attempts";
     }

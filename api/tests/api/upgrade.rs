@@ -1,0 +1,87 @@
+//! Tests of what has to wait while a node of the cluster may still have version 0.6.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use zajil_actors::runtime::shard_router::StoredOwnership;
+use zajil_cluster::membership::fake::{FakeGossip, peer};
+use zajil_cluster::{
+    Cluster, ClusterPorts, Config, Member, NoIncarnationStore, OwnershipStore, RenewalMode,
+};
+use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_tasks::Tasks;
+
+use crate::audiences::batch;
+use crate::contacts::import;
+use crate::support::{TestClock, TestServer};
+
+/// The other node is down, so nobody knows its version.
+async fn beside_absent_node(tasks: &Tasks) -> TestServer {
+    let (server, clock) = (
+        TestServer::without_owners().await,
+        Arc::new(TestClock(Instant::now())),
+    );
+    let store = Arc::new(StoredOwnership::new(server.store.clone(), clock.clone()));
+    let (node, link) = (NodeId(2), SocketAddr::from(([127, 0, 0, 1], 0)));
+    let lease = LeaseRow {
+        state: NodeState::Dead,
+        ..LeaseRow::next_incarnation(None)
+    };
+    store.cas_lease(node, None, lease).await;
+    store
+        .add_member(Member {
+            node,
+            link,
+            api: None,
+        })
+        .await
+        .unwrap();
+    let ports = ClusterPorts {
+        ownership_store: store,
+        shards: server.engine.shards().shared(),
+        membership: FakeGossip::new().join(peer(1, 1)),
+        clock,
+        incarnation_store: Arc::new(NoIncarnationStore),
+        ownership: server.engine.ownership().clone(),
+    };
+    let config = Config {
+        renewals: RenewalMode::CallerRuntime,
+        ..Config::new(NodeId(1), link, None)
+    };
+    let cluster = Cluster::new(ports, config);
+    server.engine.on_joined(cluster.clone());
+    tasks.spawn(async move { cluster.run().await });
+    sleep(Duration::from_secs(60)).await;
+    server
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_becomes_an_opt_out_but_its_row_waits() {
+    let tasks = Tasks::new();
+    let server = beside_absent_node(&tasks).await;
+    let list = "phone,Opt-in,SMS opt-in\n\
+                +966501110001,yes,yes\n+966501110002,no,yes\n+966501110003,yes,no";
+
+    let imported = import(&server, "", list).await;
+
+    let data = imported.data();
+    assert_eq!([&data["added"], &data["refused"]], [1, 2]);
+    assert_eq!(data["first_refusals"][0]["causes"][0]["code"], "answers_await_upgrade");
+    assert_eq!(server.get("/suppressions").await.data()["total"], 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_cannot_go_to_all_contacts() {
+    let tasks = Tasks::new();
+    let server = beside_absent_node(&tasks).await;
+    import(&server, "", "phone\n+966501110001").await;
+    let body = json!({ "batch": batch("Hi"), "audience": { "all_contacts": true } });
+
+    let refused = server.post("/batches/audience/preview", body).await;
+
+    assert_eq!(refused.status, 409, "{}", refused.text);
+    assert!(refused.has_cause("all_contacts_await_upgrade"));
+}

@@ -23,6 +23,7 @@ use crate::router::Router;
 
 mod block;
 mod cells;
+mod column_deletion;
 mod columns;
 mod decisions;
 mod export;
@@ -52,6 +53,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(members::remove_from_contact_group)
         .serve(members::clear_contact_group)
         .serve(columns::list_contact_columns)
+        .serve(column_deletion::delete_contact_column)
         .serve(scan::scan_contacts)
         .serve(matching::add_matching_contacts)
         .serve(matching::remove_matching_contacts)

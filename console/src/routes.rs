@@ -133,6 +133,8 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/contacts/groups" contacts::groups::create;
     SENDER POST "/contacts/groups/rename" contacts::groups::rename;
     SENDER POST "/contacts/groups/delete" contacts::groups::delete;
+    VIEWER GET  "/contacts/columns" contacts::column_list::list;
+    SENDER POST "/contacts/columns/delete" contacts::column_list::delete;
     SENDER GET  "/contacts/import" imports::form;
     SENDER POST "/contacts/import" imports::contacts;
     SENDER POST "/contacts/import/preview" imports::preview_contacts;

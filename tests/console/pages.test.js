@@ -13,6 +13,7 @@ const LISTS = [
   "templates",
   "contacts",
   "contacts/groups",
+  "contacts/columns",
   "opt-outs",
   "settings/prices",
   "webhooks",

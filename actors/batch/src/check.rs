@@ -102,6 +102,11 @@ impl BatchRecord {
                 || can_lose(SourceKind::Batch))
     }
 
+    /// Whether a check or a copy may still read the audience and the exclusions.
+    pub(super) fn may_read_audience(&self) -> bool {
+        !self.life.state.is_ended() && (self.is_checked() || self.life.takes_rows())
+    }
+
     /// Returns the sources to which the people of the batch must still belong.
     pub(super) fn checked_audience(&self) -> Audience {
         let mut audience = self.own_audience();

@@ -94,9 +94,25 @@ impl Batches {
     ) -> Result<Option<BatchId>, StoreError> {
         let uses = |record: &BatchRecord| {
             let named = [record.checked_audience(), record.checked_exclusions()];
-            !record.life.state.is_ended()
-                && (record.is_checked() || record.life.takes_rows())
-                && named.iter().any(|people| people.groups.contains(&group))
+            record.may_read_audience() && named.iter().any(|people| people.groups.contains(&group))
+        };
+        let records = self.unfinished(account).await?;
+        Ok(records.into_iter().find(uses).map(|record| record.id))
+    }
+
+    /// Returns a batch whose recipients still depend on a column of contacts, through a filter.
+    #[boxed]
+    pub async fn using_column(
+        &self,
+        account: AccountId,
+        column: &str,
+    ) -> Result<Option<BatchId>, StoreError> {
+        let uses = |record: &BatchRecord| {
+            record.may_read_audience()
+                && record
+                    .checked_parts()
+                    .iter()
+                    .any(|part| part.filters_contacts_by(column))
         };
         let records = self.unfinished(account).await?;
         Ok(records.into_iter().find(uses).map(|record| record.id))

@@ -50,6 +50,7 @@ pub use accounts::sends_while_undecided;
 
 pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
+pub use contacts::columns::READER_SEARCH_ROWS;
 pub use contacts::groups::ContactGroup;
 pub use contacts::import::{ContactImport, ImportOptions, ImportOutcome, ImportRow};
 pub use contacts::members::ContactScan;

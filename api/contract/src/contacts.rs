@@ -1,5 +1,6 @@
 //! Contacts and their groups.
 
+pub mod column_deletion;
 mod columns;
 mod imported;
 pub mod matching;
@@ -7,6 +8,7 @@ mod requests;
 mod responses;
 mod routes;
 
+pub use column_deletion::{ColumnDeletion, DeleteContactColumn};
 pub use columns::*;
 pub use imported::*;
 pub use matching::{

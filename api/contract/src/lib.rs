@@ -50,6 +50,7 @@ pub const ROUTES: &[&[&route::RouteInfo]] = &[
     channel_templates::ROUTES,
     cluster::ROUTES,
     contacts::ROUTES,
+    contacts::column_deletion::ROUTES,
     contacts::matching::ROUTES,
     events::ROUTES,
     inbound::ROUTES,

@@ -11,7 +11,7 @@ use crate::error::{Answer, ApiError};
 use crate::lists::columns::{CONTACT_GROUPS, OPT_OUT_SCOPE};
 
 /// The columns that every account has.
-const STANDARD: [&str; 2] = ["name", "label"];
+pub(super) const STANDARD: [&str; 2] = ["name", "label"];
 
 /// An export with such a column would not read back. The empty name also stands for `#` and `%`.
 const RESERVED: [&str; 6] = [

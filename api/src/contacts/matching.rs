@@ -20,10 +20,13 @@ use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
 
 #[derive(Clone, Copy, Hash)]
-enum Action {
+pub(super) enum Action<'a> {
     Join(i64),
     Leave(i64),
     Delete,
+    /// Ends after the count.
+    CountColumn(&'a str),
+    DeleteColumn(&'a str),
 }
 
 #[derive(Default)]
@@ -68,11 +71,18 @@ pub(super) async fn delete_matching_contacts(
         .await
 }
 
-async fn step(call: &Context, body: MatchingContacts, action: Action) -> Answer<ContactProgress> {
+pub(super) async fn step(
+    call: &Context,
+    body: MatchingContacts,
+    action: Action<'_>,
+) -> Answer<ContactProgress> {
     let (search, only) = (body.search.as_deref(), body.only.as_ref());
     let mut selection = Selection::new(call, search, body.group_id, only, body.date_order);
     if selection.is_unfiltered() && body.all != Some(true) {
         return Err(problem::contact_filter_empty().at("only").into());
+    }
+    if let Action::CountColumn(column) | Action::DeleteColumn(column) = action {
+        selection.column = Some(column.to_owned());
     }
     let mut cursor = Cursor::of(&body, action)?;
     call.unchanged();
@@ -94,6 +104,9 @@ async fn step(call: &Context, body: MatchingContacts, action: Action) -> Answer<
         }
         (cursor.has_counted, cursor.before, cursor.checked) = (true, cursor.top, 0);
     }
+    if matches!(action, Action::CountColumn(_)) {
+        cursor.before = None;
+    }
     if cursor.before.is_some() {
         let (contacts, next) = selection.take(cursor.before).await?;
         let ids = Vec::from_iter(contacts.into_iter().map(|contact| contact.id));
@@ -104,7 +117,7 @@ async fn step(call: &Context, body: MatchingContacts, action: Action) -> Answer<
     Ok(cursor.progress(cursor.matched))
 }
 
-async fn apply(call: &Context, action: Action, ids: Vec<ContactId>) -> Answer<u64> {
+async fn apply(call: &Context, action: Action<'_>, ids: Vec<ContactId>) -> Answer<u64> {
     let (directory, account) = (call.directory(), call.account);
     let changed = match action {
         Action::Join(group) => {
@@ -118,6 +131,8 @@ async fn apply(call: &Context, action: Action, ids: Vec<ContactId>) -> Answer<u6
                 .await
         }
         Action::Delete => directory.delete_contacts(account, ids).await,
+        Action::CountColumn(_) => Ok(0),
+        Action::DeleteColumn(column) => directory.delete_column(account, ids, column).await,
     };
     let changed = changed.inspect_err(|_| call.may_have_changed())?;
     let contacts = format!("{changed} contacts");
@@ -125,12 +140,15 @@ async fn apply(call: &Context, action: Action, ids: Vec<ContactId>) -> Answer<u6
         _ if changed == 0 => {}
         Action::Join(group) | Action::Leave(group) => call.changed(group, Some(contacts)),
         Action::Delete => call.changed(contacts, None),
+        Action::CountColumn(column) | Action::DeleteColumn(column) => {
+            call.changed(column, Some(contacts));
+        }
     }
     Ok(changed)
 }
 
 impl Cursor {
-    fn of(body: &MatchingContacts, action: Action) -> Answer<Self> {
+    fn of(body: &MatchingContacts, action: Action<'_>) -> Answer<Self> {
         let conditions = body.only.iter().flat_map(|only| &only.0);
         let request = FxBuildHasher.hash_one((
             action,

@@ -31,6 +31,8 @@ pub(super) struct Selection {
     group: Option<i64>,
     may_need_date_order: bool,
     pub(super) filter: Filter,
+    /// Only the contacts that have this column, whatever its text is.
+    pub(super) column: Option<String>,
 }
 
 pub(super) struct Step {
@@ -58,6 +60,7 @@ impl Selection {
                 .filter(|text| !text.trim().is_empty())
                 .map(Search::new),
             group,
+            column: None,
             filter: Filter::new(conditions, date_order),
             may_need_date_order: date_order.is_none() && conditions.iter().any(compares),
         }
@@ -104,6 +107,9 @@ impl Selection {
             .await?;
         let mut next = None;
         while let Some(mut page) = scan.next().await? {
+            if let Some(column) = &self.column {
+                page.retain(|contact| contact.columns.get(column).is_some());
+            }
             page.retain(|contact| {
                 self.search
                     .as_ref()

@@ -16,7 +16,7 @@ const SARA: &str = "+966501234567";
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns action, subject and detail of each entry, oldest first.
-async fn entries(server: &TestServer, query: &str) -> Vec<String> {
+pub(crate) async fn entries(server: &TestServer, query: &str) -> Vec<String> {
     let page = server
         .dashboard("GET", &format!("/audit?{query}"), Value::Null)
         .await

@@ -170,7 +170,10 @@ async fn send_examples(path: &str, base: &str) -> usize {
     server
         .post(
             "/contacts",
-            serde_json::json!({ "phone_number": "+966509999999", "name": "Sara", "group_id": 5 }),
+            serde_json::json!({
+                "phone_number": "+966509999999", "name": "Sara", "group_id": 5,
+                "columns": { "City": "Abha" },
+            }),
         )
         .await;
     let (mut sent, mut ids) = (0, BTreeMap::<&str, String>::new());

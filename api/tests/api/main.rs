@@ -15,6 +15,7 @@ mod batch_rules;
 mod batches;
 mod calls;
 mod channel_templates;
+mod column_deletion;
 mod contact_changes;
 mod contact_columns;
 mod contact_filters;

@@ -69,7 +69,10 @@ async fn no_becomes_an_opt_out_but_its_row_waits() {
 
     let data = imported.data();
     assert_eq!([&data["added"], &data["refused"]], [1, 2]);
-    assert_eq!(data["first_refusals"][0]["causes"][0]["code"], "answers_await_upgrade");
+    assert_eq!(
+        data["first_refusals"][0]["causes"][0]["code"],
+        "answers_await_upgrade"
+    );
     assert_eq!(server.get("/suppressions").await.data()["total"], 1);
 }
 

@@ -1,5 +1,6 @@
 //! Contacts, and the groups that each is in.
 
+pub(crate) mod column_list;
 pub(crate) mod columns;
 pub(crate) mod groups;
 mod matches;

@@ -207,6 +207,13 @@ impl Inherited {
     }
 }
 
+impl FilteredAudience {
+    pub fn filters_contacts_by(&self, column: &str) -> bool {
+        let mut conditions = self.filters.iter().flat_map(|(only, _)| only);
+        self.audience.has_contacts() && conditions.any(|condition| condition.is_about(column))
+    }
+}
+
 impl From<Audience> for FilteredAudience {
     fn from(audience: Audience) -> Self {
         Self {

@@ -5,6 +5,7 @@ mod backup;
 #[cfg(feature = "cluster")]
 mod cluster_init;
 mod command_line;
+mod contact_columns;
 mod directory;
 mod export_import;
 mod interrupted;

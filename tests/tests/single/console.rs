@@ -47,7 +47,7 @@ fn documented_rank(method: &str, path: &str) -> usize {
             "POST",
             ["settings", "account" | "consent" | "prices" | "rules"] | ["opt-outs", "doubtful"],
         ) => 2,
-        ("GET", ["contacts", "groups" | "values"]) => 0,
+        ("GET", ["contacts", "columns" | "groups" | "values"]) => 0,
         (_, [.., "import" | "retry" | "stop-buttons"]) => 1,
         (_, [_, "new" | "editor"] | ["contacts" | "drafts", _]) => 1,
         ("GET", _) | (_, ["settings", "password"]) => 0,

@@ -77,7 +77,7 @@ pub struct ContactProgress {
     pub total: u64,
     /// Contacts that matched when they were counted.
     pub matched: u64,
-    /// Contacts that joined the group, left it or were deleted.
+    /// Contacts that joined the group, left it, lost the column or were deleted.
     pub changed: u64,
     /// Repeat the request with this `cursor`. Null when all is done.
     pub next_cursor: Option<String>,

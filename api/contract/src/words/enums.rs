@@ -106,6 +106,7 @@ words! {
         BatchRowsAdded = "batch.rows_added", MediaDeleted = "media.deleted",
         DraftCreated = "draft.created", DraftDeleted = "draft.deleted",
         DraftListStored = "draft.list_stored",
+        ContactColumnDeleted = "contact_column.deleted",
         ContactGroupCleared = "contact_group.cleared", ContactGroupJoined = "contact_group.joined",
         ContactGroupCreated = "contact_group.created", ContactGroupLeft = "contact_group.left",
         ContactGroupDeleted = "contact_group.deleted", ContactGroupNamed = "contact_group.named",

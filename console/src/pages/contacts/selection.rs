@@ -29,11 +29,11 @@ enum Change {
 
 #[derive(Template)]
 #[template(path = "contacts/progress.html")]
-struct Unfinished<'a> {
-    visit: &'a Visit,
-    progress: ContactProgress,
+pub(super) struct Unfinished<'a> {
+    pub(super) visit: &'a Visit,
+    pub(super) progress: ContactProgress,
     /// The form of the next step.
-    fields: String,
+    pub(super) fields: String,
 }
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {

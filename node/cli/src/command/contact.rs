@@ -13,6 +13,7 @@ use zajil_contract::route;
 use zajil_tasks::boxed;
 
 use self::choice::Choice;
+use self::column_deletion::DeletedColumn;
 use self::matching::Matching;
 use super::filter::FilterArgs;
 use super::list_file::import::ImportFile;
@@ -22,6 +23,7 @@ use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 
 mod choice;
+mod column_deletion;
 pub mod group;
 mod matching;
 
@@ -159,6 +161,12 @@ pub enum ContactAction {
     /// Zajil counts them and asks first. A script must give their number with --expect.
     #[command(after_help = examples(&["zajil contact delete-matching --only 'Last order<2020-01-01'"]))]
     DeleteMatching(Matching),
+    /// Delete a column from all contacts. The contacts themselves are not deleted.
+    ///
+    /// Zajil counts the contacts that have the column, and asks first. A script must give their
+    /// number with --expect. If the command is interrupted, run it again.
+    #[command(after_help = examples(&["zajil contact delete-column 'National ID'"]))]
+    DeleteColumn(DeletedColumn),
 }
 
 /// Fields of a contact that are optional.
@@ -235,6 +243,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             return choice.export(&client, file.as_deref()).await;
         }
         ContactAction::DeleteMatching(matching) => return matching.delete(&client, json).await,
+        ContactAction::DeleteColumn(column) => return column.delete(&client, json).await,
         ContactAction::Import {
             mut list,
             group,

@@ -163,7 +163,7 @@ async fn everything(
     let dependent = batches_with_groups(&**store).await?;
     if !dependent.is_empty() {
         output::warning(&format!(
-            "contacts are as in the backup, and these campaigns check their groups after the \
+            "contacts are as in the backup, and these campaigns check their audiences after the \
              release: {}; repeat your later imports and removals first, or they will skip people \
              who have joined since, and write to people who were excluded since",
             output::shown(&dependent)

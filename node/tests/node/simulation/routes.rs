@@ -50,7 +50,7 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
     ),
     (
         "They only choose contacts, and then change them like the routes that take their ids.",
-        "add_matching_contacts remove_matching_contacts delete_matching_contacts",
+        "add_matching_contacts remove_matching_contacts delete_matching_contacts delete_contact_column",
     ),
     (
         "They need a linked phone.",

@@ -94,3 +94,29 @@ async fn older_form_changes_only_the_edited_columns() -> Result<()> {
     assert_eq!(shop.read(&path).await["columns"], expected);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn column_is_deleted_in_steps_and_its_name_stays_text() -> Result<()> {
+    let shop = Shop::open().await?;
+    let rows = String::from_iter((0..2_400).map(|row| format!("\n+96650111{row:04},Abha,M")));
+    shop.save(
+        "/contacts/import",
+        &format!("country=SA\nphone,<i>City,Size{rows}"),
+    )
+    .await;
+    let before = shop.page("/contacts/columns").await;
+
+    shop.save("/contacts/columns/delete", "key=1&column=%3Ci%3ECity")
+        .await;
+
+    assert!(
+        before.contains("City</bdi>") && !before.contains("<i>City"),
+        "{before}"
+    );
+    let after = shop.page("/contacts/columns").await;
+    assert!(
+        after.contains("<bdi>Size</bdi>") && !after.contains("City"),
+        "{after}"
+    );
+    Ok(())
+}

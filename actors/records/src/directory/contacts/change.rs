@@ -118,6 +118,26 @@ impl Directory {
         Ok(deleted.await?.count)
     }
 
+    /// Removes a column from the contacts, and returns how many of them had it. After an error, some
+    /// of them may have lost it.
+    #[boxed]
+    pub async fn delete_column(
+        &self,
+        account: AccountId,
+        ids: Vec<ContactId>,
+        column: &str,
+    ) -> Result<u64, DirectoryError> {
+        let pressure = self.store().disk_pressure();
+        pressure.refuse_from(DiskPressure::Reserve)?;
+        let mut change = ContactChange::default();
+        change.columns.push(column, "");
+        let apply = |contact| change.apply(contact).map(Some);
+        Ok(self
+            .change_contacts(account, ids, None, &apply)
+            .await?
+            .count)
+    }
+
     /// Changes those of the contacts that exist, and corrects their entries in `checked_group`.
     pub(super) async fn change_contacts(
         &self,

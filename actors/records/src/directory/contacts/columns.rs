@@ -26,7 +26,7 @@ pub(super) const NAME: &str = "name";
 pub(super) const LABEL: &str = "label";
 
 /// Contacts that a reader of the names searches for holders. A page of the console may be waiting.
-const READER_SEARCH_ROWS: u64 = 8_000;
+pub const READER_SEARCH_ROWS: u64 = 8_000;
 
 /// Contacts that a complete search reads between two notes of its position.
 const STEP_ROWS: u64 = 100_000;

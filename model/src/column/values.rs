@@ -6,8 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
+use super::consent::{says_no, says_yes};
 use super::filter::value::{Value, values_of, without_time};
-use super::{DateOrder, says_no, says_yes, value_key};
+use super::{DateOrder, value_key};
 
 /// Number of spellings that are counted in a column: enough for the cities of a shop's customers.
 const MAX_SPELLINGS: usize = 200;

@@ -142,7 +142,7 @@ fn read_declared(column: ConsentColumn, cell: &Cell<'_>) -> Option<Consent> {
     // Under `Stop offers?`, it is the no that agrees.
     let is_reversed = first.is_empty() || says_no(first);
     Some(match (says_yes(text), says_no(text)) {
-        (false, false) if items(text).any(|tag| !tag.is_empty() && is_yes(tag)) => Consent::Given,
+        (false, false) if items(text).any(|tag| is_yes(&tag)) => Consent::Given,
         (false, false) => Consent::Unclear,
         (begins_with_yes, _) if begins_with_yes != is_reversed => Consent::Given,
         _ => Consent::Denied,

@@ -83,7 +83,7 @@ impl Equality {
         verdict: Verdict,
         findings: &mut Findings,
     ) {
-        let (Some(value), Cell { column, text, .. }) = (&self.value, *cell) else {
+        let (Some(value), &Cell { column, text, .. }) = (&self.value, cell) else {
             return;
         };
         let has_tag = || items(text).any(|tag| value.selects(&Value::read(&tag), None));

@@ -1,4 +1,4 @@
-//! Tests of a batch to all contacts: it needs an explicit choice, and then acts like one to a group.
+//! Tests of a batch to all contacts: it needs an explicit choice, and acts like one to a group.
 
 use serde_json::{Value, json};
 use zajil_actors::directory::Permission;

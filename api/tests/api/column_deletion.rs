@@ -126,7 +126,7 @@ async fn large_account_loses_the_name_after_an_interruption() {
     let first = loop {
         let step = server.post(DELETE, body.clone()).await.data();
         body["cursor"] = step["next_cursor"].clone();
-        if step["is_counting"] == false {
+        if step["is_counting"] != true {
             break step;
         }
     };

@@ -118,8 +118,8 @@ impl Directory {
         Ok(deleted.await?.count)
     }
 
-    /// Removes a column from the contacts, and returns how many of them had it. After an error, some
-    /// of them may have lost it.
+    /// Removes a column from the contacts, and returns how many of them had it. After an error,
+    /// some of them may have lost it.
     #[boxed]
     pub async fn delete_column(
         &self,

@@ -23,26 +23,32 @@ pub struct DeletedColumn {
 
 impl DeletedColumn {
     pub(super) async fn delete(self, client: &NodeClient, json: bool) -> Result<()> {
-        let body = ColumnDeletion::fields().column(&self.name);
         let expected = match self.expect {
             Some(expected) => expected,
-            None => {
-                let matched = run_steps(client, body.clone().dry_run(true)).await?.matched;
-                let count = format!("Contacts with the column {}: {matched}.", shown(&self.name));
-                let question = format!("{count} Delete the column? This cannot be undone.");
-                ensure!(
-                    !json && input::has_person() && input::confirm(&question)?,
-                    "nothing was deleted. {count} To delete the column, add --expect {matched}"
-                );
-                matched
-            }
+            None => self.confirmed_count(client, json).await?,
         };
         let ContactProgress {
             matched, changed, ..
-        } = run_steps(client, body.expected(expected)).await?;
+        } = run_steps(client, self.body().expected(expected)).await?;
         let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
         let result = json!({ "matched": matched, "changed": changed });
         Ok(output::print_either(&result, &text, json)?)
+    }
+
+    /// Counts the contacts that have the column, and fails unless a person agrees to the deletion.
+    async fn confirmed_count(&self, client: &NodeClient, json: bool) -> Result<u64> {
+        let matched = run_steps(client, self.body().dry_run(true)).await?.matched;
+        let count = format!("Contacts with the column {}: {matched}.", shown(&self.name));
+        let question = format!("{count} Delete the column? This cannot be undone.");
+        ensure!(
+            !json && input::has_person() && input::confirm(&question)?,
+            "nothing was deleted. {count} To delete the column, add --expect {matched}"
+        );
+        Ok(matched)
+    }
+
+    fn body(&self) -> Fields<ColumnDeletion> {
+        ColumnDeletion::fields().column(&self.name)
     }
 }
 

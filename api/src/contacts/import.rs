@@ -8,7 +8,6 @@ use zajil_model::column::DateOrder;
 use zajil_model::column::consent::{ImportTag, Meaning};
 use zajil_model::phone::Country;
 use zajil_model::problem;
-use zajil_model::problem;
 
 use super::block::{BlockWriter, Content, ReadRow};
 use super::cells::CellReview;

@@ -18,7 +18,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 use zajil_model::time::Timestamp;
 
-use super::columns::{Column, Columns, note_name};
+use super::columns::{Columns, note_name};
 use super::recipient;
 use super::tally::Tally;
 use crate::error::ApiError;

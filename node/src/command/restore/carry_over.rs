@@ -95,6 +95,7 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
     if let Some(file) = args.opt_outs {
         let list = ImportFile {
             has_contacts: false,
+            is_preview: false,
             file,
             recipient_column: None,
             worksheet: None,

@@ -84,11 +84,7 @@ impl From<NewContact> for ImportRow {
 }
 
 impl Directory {
-    pub const fn import_contacts(
-        &self,
-        account: AccountId,
-        options: ImportOptions,
-    ) -> ContactImport<'_> {
+    pub fn import_contacts(&self, account: AccountId, options: ImportOptions) -> ContactImport<'_> {
         ContactImport {
             directory: self,
             account,

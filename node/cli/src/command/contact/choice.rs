@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 use zajil_client::Reply;
 use zajil_contract::contacts::{Contact, ExportContacts, ListContacts, ScanContacts};
-use zajil_contract::lists::ValueCount;
+use zajil_contract::lists::{DateOrder, ValueCount};
 use zajil_model::column::value_key;
 
 use super::group;
@@ -128,6 +128,8 @@ impl Choice {
             .only(&self.filter.only)
             .date_order(&self.filter.date_order)
             .column(by);
+        let is_given = |order: &DateOrder| self.filter.date_order == Some((*order).into());
+        let order = DateOrder::ALL.into_iter().find(is_given);
         let (mut counts, mut checked, mut before) = (Counts::default(), 0, None::<u64>);
         let (mut progress, mut warnings) = (
             Progress::new(Some(0), "contacts read"),
@@ -140,9 +142,7 @@ impl Choice {
             counts.matched += step.matched;
             counts.has_more_values |= step.has_more_values;
             for count in step.values {
-                let known = counts
-                    .values
-                    .entry(value_key(&count.value, self.filter.date_order));
+                let known = counts.values.entry(value_key(&count.value, order));
                 known
                     .and_modify(|known| known.rows += count.rows)
                     .or_insert(count);

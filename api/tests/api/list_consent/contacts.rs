@@ -291,7 +291,7 @@ async fn opt_out_of_an_earlier_version_needs_a_yes_to_whatsapp_or_marketing() {
             scope: OptOutScope::Marketing,
             reason: Some("2027-01-02T08:11:59.989558Z".to_owned()),
             source: CONTACT_IMPORT.to_owned(),
-            created_at: "2027-01-02T08:11:59Z".parse().unwrap(),
+            created_at: server.engine.clock().now(),
         };
         let opt_outs = server.engine.opt_outs();
         opt_outs.suppress(server.account, entry).await.unwrap();

@@ -49,6 +49,10 @@ impl Value {
         match bound.compare_readings(readings, Operator::Is, order) {
             Verdict::AmbiguousDate([false, false]) => Verdict::Certain(false),
             Verdict::AmbiguousDate([true, true]) if are_dates => Verdict::Certain(true),
+            // The condition is written in the other order too, so both name the same day.
+            Verdict::OtherOrder if self.date.is_some_and(|own| own.values == readings.values) => {
+                Verdict::Certain(true)
+            }
             verdict => verdict,
         }
     }

@@ -87,7 +87,6 @@ async fn dry_run_and_refusals_change_nothing() {
     let key = server
         .new_key(server.account, &[Permission::SendMessage])
         .await;
-    let (_, theirs) = server.other_account().await;
     let city = json!({ "column": "City" });
 
     let counted = run(&server, json!({ "column": "City", "dry_run": true }))
@@ -105,17 +104,15 @@ async fn dry_run_and_refusals_change_nothing() {
         assert_eq!(run(&server, body).await.invalid_fields(), [field]);
     }
     let forbidden = server.call_with("POST", DELETE, &key, city.clone()).await;
+    let audited = entries(&server, "action=contact_column.deleted").await;
+    let (_, theirs) = server.other_account().await;
     let foreign = server.call_with("POST", DELETE, &theirs, city).await;
 
     assert_eq!([&counted["matched"], &counted["changed"]], [2, 0]);
     assert_eq!(forbidden.status, 403);
     assert_eq!(foreign.field_causes(), ["column: deleted_column_unknown"]);
     assert_eq!(found(&server, "Ann").await["columns"]["City"], "Abha");
-    assert!(
-        entries(&server, "action=contact_column.deleted")
-            .await
-            .is_empty()
-    );
+    assert_eq!(audited, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

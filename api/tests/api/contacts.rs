@@ -58,7 +58,8 @@ async fn import_does_what_its_preview_says() {
     let counts = json!({
         "joined": 3, "not_joined": 0, "other_group": 1, "renamed": 0, "not_renamed": 1,
         "declined": 0, "agreed_again": 0, "columns": [], "updated": 0, "over_limit": 0,
-        "dropped_columns": [], "faulty_columns": [],
+        "dropped_columns": [], "faulty_columns": [], "changed_columns": [], "answer_columns": [],
+        "declined_other_channel": 0, "unclear": 0, "still_declined": 0, "kept_marks": 0,
     });
     assert_eq!(done.data()["contacts"], counts);
     assert_eq!(done.json()["warnings"].as_array().unwrap().len(), 2);
@@ -85,19 +86,19 @@ async fn update_of_names_clears_none_and_keeps_the_notation() {
 }
 
 #[tokio::test]
-async fn import_obeys_consent_and_names_kept_columns() {
+async fn import_stores_every_row_and_names_kept_columns() {
     let server = server().await;
     let list = "Phone,First Name,Last Name,Group Id,WhatsApp Opted,Company Name\n\
         +966501110021,Guest,One,5,TRUE,A\n+966501110022,Guest,Two,5,FALSE,B\n+966501110001,,,5,FALSE,C";
 
     let done = import(&server, "", list).await.data();
 
-    assert_eq!([&done["added"], &done["left_out"]], [1, 2]);
+    assert_eq!([&done["added"], &done["contacts"]["declined"]], [2, 2]);
     assert_eq!(
         done["contacts"]["columns"],
         json!(["First Name", "Last Name", "Company Name"])
     );
-    assert_eq!(names(&server, 5).await, ["Guest One"]);
+    assert_eq!(names(&server, 5).await, ["Ann", "Guest One", "Guest Two"]);
 }
 
 #[tokio::test]

@@ -28,11 +28,15 @@ impl Value {
         let (number, date) = (read_number(text), read_date(text));
         // A condition with more than a day, such as `2027-04-03 10:30`, means just that time.
         let day = date.filter(|_| dates::is_only_day(text));
+        // `TOP10` and `ALL10` are different coupons, although both begin with a currency.
+        let letters = text.trim_end_matches(|it: char| it.is_ascii_digit());
+        let amount = number
+            .filter(|_| !letters.ends_with(|it: char| it.is_ascii_alphabetic()) || letters == text);
         Self {
             text: comparable(text).collect(),
             number,
             date,
-            bound: number.map(Bound::Number).or(day.map(Bound::Date)),
+            bound: amount.map(Bound::Number).or(day.map(Bound::Date)),
             may_be_version: date.is_some() && dates::may_be_version(text),
         }
     }

@@ -59,6 +59,7 @@ __all__ = [
     "ChangeScope",
     "ChangeStatus",
     "ChangeType",
+    "ChangedColumn",
     "ChangedTemplate",
     "Changes",
     "ChangesResponse",
@@ -70,10 +71,12 @@ __all__ = [
     "CheckedNumber",
     "CheckedNumberListResponse",
     "CloseReason",
+    "ColumnDeletion",
     "ColumnSummary",
     "ConfirmedOptOut",
     "ConnectionStatus",
     "Contact",
+    "ContactAnswer",
     "ContactBody",
     "ContactChange",
     "ContactColumnNames",
@@ -375,6 +378,7 @@ if TYPE_CHECKING:
     from zajil.generated.models.change_scope import ChangeScope as ChangeScope
     from zajil.generated.models.change_status import ChangeStatus as ChangeStatus
     from zajil.generated.models.change_type import ChangeType as ChangeType
+    from zajil.generated.models.changed_column import ChangedColumn as ChangedColumn
     from zajil.generated.models.changed_template import ChangedTemplate as ChangedTemplate
     from zajil.generated.models.changes import Changes as Changes
     from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
@@ -386,10 +390,12 @@ if TYPE_CHECKING:
     from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
     from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
     from zajil.generated.models.close_reason import CloseReason as CloseReason
+    from zajil.generated.models.column_deletion import ColumnDeletion as ColumnDeletion
     from zajil.generated.models.column_summary import ColumnSummary as ColumnSummary
     from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut as ConfirmedOptOut
     from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
     from zajil.generated.models.contact import Contact as Contact
+    from zajil.generated.models.contact_answer import ContactAnswer as ContactAnswer
     from zajil.generated.models.contact_body import ContactBody as ContactBody
     from zajil.generated.models.contact_change import ContactChange as ContactChange
     from zajil.generated.models.contact_column_names import ContactColumnNames as ContactColumnNames
@@ -662,6 +668,7 @@ import_on_use(globals(), {
     'ChangeScope': 'zajil.generated.models.change_scope',
     'ChangeStatus': 'zajil.generated.models.change_status',
     'ChangeType': 'zajil.generated.models.change_type',
+    'ChangedColumn': 'zajil.generated.models.changed_column',
     'ChangedTemplate': 'zajil.generated.models.changed_template',
     'Changes': 'zajil.generated.models.changes',
     'ChangesResponse': 'zajil.generated.models.changes_response',
@@ -673,10 +680,12 @@ import_on_use(globals(), {
     'CheckedNumber': 'zajil.generated.models.checked_number',
     'CheckedNumberListResponse': 'zajil.generated.models.checked_number_list_response',
     'CloseReason': 'zajil.generated.models.close_reason',
+    'ColumnDeletion': 'zajil.generated.models.column_deletion',
     'ColumnSummary': 'zajil.generated.models.column_summary',
     'ConfirmedOptOut': 'zajil.generated.models.confirmed_opt_out',
     'ConnectionStatus': 'zajil.generated.models.connection_status',
     'Contact': 'zajil.generated.models.contact',
+    'ContactAnswer': 'zajil.generated.models.contact_answer',
     'ContactBody': 'zajil.generated.models.contact_body',
     'ContactChange': 'zajil.generated.models.contact_change',
     'ContactColumnNames': 'zajil.generated.models.contact_column_names',

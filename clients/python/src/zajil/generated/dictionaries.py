@@ -35,6 +35,7 @@ BatchTemplateDict = TypedDict('BatchTemplateDict', {
 })
 
 AudienceDict = TypedDict('AudienceDict', {
+    'all_contacts': NotRequired[Optional[bool]],
     'batches': NotRequired[Optional[Sequence[Union[EarlierRows, EarlierRowsDict]]]],
     'group_id': NotRequired[Optional[int]],
     'group_ids': NotRequired[Optional[List[int]]],

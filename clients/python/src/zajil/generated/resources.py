@@ -61,6 +61,7 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
+        all_contacts: Optional[bool] = ...,
         batches: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
@@ -78,6 +79,7 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
+        all_contacts: Optional[bool] = ...,
         campaigns: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
@@ -639,6 +641,7 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
+        all_contacts: Optional[bool] = ...,
         batches: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
@@ -656,6 +659,7 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
+        all_contacts: Optional[bool] = ...,
         campaigns: Optional[Sequence[Union[models.EarlierRows, EarlierRowsDict]]] = ...,
         group_id: Optional[int] = ...,
         group_ids: Optional[List[int]] = ...,
@@ -1458,6 +1462,40 @@ class ContactsResource(ContactsApi):
         return call_with_fields(super().create_contact_group, models.ContactGroupName, args, renamed(kwargs, API_NAMES))
 
     @overload
+    def delete_contact_column(
+        self,
+        *,
+        column: str,
+        cursor: Optional[str] = ...,
+        dry_run: Optional[bool] = ...,
+        expected: Optional[int] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+
+    @overload
+    def delete_contact_column(
+        self,
+        body: models.ColumnDeletion,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+
+    def delete_contact_column(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+        return call_with_fields(super().delete_contact_column, models.ColumnDeletion, args, renamed(kwargs, API_NAMES))
+
+    @overload
     def delete_matching_contacts(
         self,
         *,
@@ -1856,6 +1894,40 @@ class AsyncContactsResource:
         'Deletes a contact.'
         return await self._threads.wrap(self._resource.delete_contact)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def delete_contact_column(
+        self,
+        *,
+        column: str,
+        cursor: Optional[str] = ...,
+        dry_run: Optional[bool] = ...,
+        expected: Optional[int] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+
+    @overload
+    async def delete_contact_column(
+        self,
+        body: models.ColumnDeletion,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+
+    async def delete_contact_column(self, *args: Any, **kwargs: Any) -> models.ContactProgressResponse:
+        'Deletes a column from all contacts, in steps.'
+        return await self._threads.wrap(self._resource.delete_contact_column)(*args, **kwargs)
+
     async def delete_contact_group(
         self,
         id: int,
@@ -1951,9 +2023,10 @@ class AsyncContactsResource:
         import_id: Optional[str] = None,
         skip_columns: Optional[List[str]] = None,
         date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+        consent: Optional[List[str]] = None,
     ) -> models.ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id, skip_columns=skip_columns, date_order=date_order)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id, skip_columns=skip_columns, date_order=date_order, consent=consent)
 
     async def list_contact_columns(
         self,
@@ -2061,9 +2134,10 @@ class AsyncContactsResource:
         _host_index: int = 0,
         skip_columns: Optional[List[str]] = None,
         date_order: Optional[Union[models.DateOrder, Literal['day_first', 'month_first']]] = None,
+        consent: Optional[List[str]] = None,
     ) -> models.ImportedResponse:
         'Shows what an import of contacts would do.'
-        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, skip_columns=skip_columns, date_order=date_order)
+        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, skip_columns=skip_columns, date_order=date_order, consent=consent)
 
     @overload
     async def remove_from_contact_group(
@@ -5465,9 +5539,10 @@ class SuppressionsResource(SuppressionsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        source: Optional[Union[models.OptOutSource, Literal['api', 'dashboard', 'operator', 'reply', 'channel', 'contact_import']]] = None,
     ) -> Iterator[models.Suppression]:
         """Yields the entries of all pages of `list_suppressions`."""
-        return entries(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return entries(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, source=source)
 
     iter_opt_outs = iter_suppressions
 
@@ -5725,9 +5800,10 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        source: Optional[Union[models.OptOutSource, Literal['api', 'dashboard', 'operator', 'reply', 'channel', 'contact_import']]] = None,
     ) -> models.SuppressionPageResponse:
         'Lists recipients who opted out.'
-        return await self._threads.wrap(self._resource.list_suppressions)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.list_suppressions)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, source=source)
 
     list_opt_outs = list_suppressions
 
@@ -5741,9 +5817,10 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        source: Optional[Union[models.OptOutSource, Literal['api', 'dashboard', 'operator', 'reply', 'channel', 'contact_import']]] = None,
     ) -> AsyncIterator[models.Suppression]:
         """Yields the entries of all pages of `list_suppressions`."""
-        return entries_async(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return entries_async(self.list_suppressions, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, source=source)
 
     iter_opt_outs = iter_suppressions
 

@@ -4,6 +4,7 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    ColumnDeletion,
     ContactChange,
     ContactColumnNamesResponse,
     ContactGroupListResponse,
@@ -84,6 +85,17 @@ export interface DeleteContactRequest {
      * The id of the contact
      */
     id: number;
+}
+
+export interface DeleteContactColumnRequest {
+    /**
+     * 
+     */
+    body: ColumnDeletion;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
 }
 
 export interface DeleteContactGroupRequest {
@@ -176,6 +188,10 @@ export interface ImportContactsRequest {
      */
     date_order?: DateOrder;
     /**
+     * Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+     */
+    consent?: Array<string>;
+    /**
      * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
     only?: Array<string>;
@@ -260,6 +276,10 @@ export interface PreviewContactImportRequest {
      * How the list writes a date such as 03/04/2027. Contacts then store it with the year first
      */
     date_order?: DateOrder;
+    /**
+     * Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+     */
+    consent?: Array<string>;
     /**
      * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
@@ -691,6 +711,63 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for deleteContactColumn without sending the request
+     */
+    async deleteContactColumnRequestOpts(requestParameters: DeleteContactColumnRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling deleteContactColumn().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-columns/delete`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null. It is refused while an unfinished batch filters contacts by the column.
+     * Deletes a column from all contacts, in steps.
+     */
+    async deleteContactColumnRaw(requestParameters: DeleteContactColumnRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactProgressResponse>> {
+        const requestOptions = await this.deleteContactColumnRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null. It is refused while an unfinished batch filters contacts by the column.
+     * Deletes a column from all contacts, in steps.
+     */
+    async deleteContactColumn(requestParameters: DeleteContactColumnRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactProgressResponse> {
+        const response = await this.deleteContactColumnRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for deleteContactGroup without sending the request
      */
     async deleteContactGroupRequestOpts(requestParameters: DeleteContactGroupRequest): Promise<runtime.RequestOpts> {
@@ -783,7 +860,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null. To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
      * Deletes all matching contacts, in steps.
      */
     async deleteMatchingContactsRaw(requestParameters: DeleteMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactProgressResponse>> {
@@ -794,7 +871,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null. To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
      * Deletes all matching contacts, in steps.
      */
     async deleteMatchingContacts(requestParameters: DeleteMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactProgressResponse> {
@@ -963,6 +1040,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['date_order'] = requestParameters['date_order'];
         }
 
+        if (requestParameters['consent'] != null) {
+            queryParameters['consent'] = requestParameters['consent'];
+        }
+
         if (requestParameters['only'] != null) {
             queryParameters['only'] = requestParameters['only'];
         }
@@ -988,7 +1069,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A contact also keeps its answers about consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in general opts the person out of marketing.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
@@ -999,7 +1080,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A contact also keeps its answers about consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in general opts the person out of marketing.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
@@ -1260,6 +1341,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['date_order'] != null) {
             queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
+        if (requestParameters['consent'] != null) {
+            queryParameters['consent'] = requestParameters['consent'];
         }
 
         if (requestParameters['only'] != null) {
@@ -1543,7 +1628,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Repeat the request with `next_before` until that is null.
+     * Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and `condition_without_effect` hold for all contacts only if every step has them.
      * Counts matching contacts and their values, in steps.
      */
     async scanContactsRaw(requestParameters: ScanContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactScanResponse>> {
@@ -1554,7 +1639,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Repeat the request with `next_before` until that is null.
+     * Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and `condition_without_effect` hold for all contacts only if every step has them.
      * Counts matching contacts and their values, in steps.
      */
     async scanContacts(requestParameters: ScanContactsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactScanResponse> {

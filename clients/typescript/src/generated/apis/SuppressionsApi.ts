@@ -16,6 +16,7 @@ import type {
     NewSuppression,
     OptOutDecisionResponse,
     OptOutScope,
+    OptOutSource,
     PossibleOptOutPageResponse,
     SuppressionPageResponse,
     SuppressionResponse,
@@ -154,6 +155,10 @@ export interface ListSuppressionsRequest {
      * The next_cursor of the previous page
      */
     cursor?: string;
+    /**
+     * Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources
+     */
+    source?: OptOutSource;
 }
 
 /**
@@ -311,7 +316,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
+     * Removes your entry and any no that the recipient\'s contact has stored, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
      * Removes an opt-out.
      */
     async deleteSuppressionRaw(requestParameters: DeleteSuppressionRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
@@ -322,7 +327,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
+     * Removes your entry and any no that the recipient\'s contact has stored, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
      * Removes an opt-out.
      */
     async deleteSuppression(requestParameters: DeleteSuppressionRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
@@ -698,6 +703,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['cursor'] != null) {
             queryParameters['cursor'] = requestParameters['cursor'];
+        }
+
+        if (requestParameters['source'] != null) {
+            queryParameters['source'] = requestParameters['source'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

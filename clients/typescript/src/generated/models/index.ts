@@ -22,6 +22,11 @@ export interface AnswerColumn {
  */
 export interface Audience {
     /**
+     * Set this to true, in place of groups, for every contact of the account. It is not
+     * possible in `exclude`. Default: false.
+     */
+    all_contacts?: boolean | null;
+    /**
      * Rows of up to 20 earlier batches.
      */
     batches?: Array<EarlierRows> | null;
@@ -1322,6 +1327,29 @@ export const ChangeType = {
 export type ChangeType = typeof ChangeType[keyof typeof ChangeType];
 
 /**
+ * What an import does to the stored values of a column.
+ * @export
+ * @interface ChangedColumn
+ */
+export interface ChangedColumn {
+    /**
+     * Name of the column.
+     */
+    column: string;
+    /**
+     * People whose rows have different texts in this column. The last row counts.
+     */
+    differing: number;
+    /**
+     * Stored values that become empty.
+     */
+    emptied: number;
+    /**
+     * Stored values that become another text.
+     */
+    replaced: number;
+}
+/**
  * A new status or category of a template, or its deletion.
  * @export
  * @interface ChangedTemplate
@@ -1658,6 +1686,29 @@ export const CloseReason = {
 export type CloseReason = typeof CloseReason[keyof typeof CloseReason];
 
 /**
+ * A column to delete from all contacts.
+ * @export
+ * @interface ColumnDeletion
+ */
+export interface ColumnDeletion {
+    /**
+     * Name of the column. `name` and `label` cannot be deleted.
+     */
+    column: string;
+    /**
+     * The `next_cursor` of the previous step.
+     */
+    cursor?: string | null;
+    /**
+     * Only count the contacts that have the column, as `matched`. Default: false.
+     */
+    dry_run?: boolean | null;
+    /**
+     * Nothing is changed unless exactly so many contacts have the column.
+     */
+    expected?: number | null;
+}
+/**
  * The values of a column, from which you can build `only`.
  * @export
  * @interface ColumnSummary
@@ -1725,6 +1776,10 @@ export interface Contact {
      */
     columns?: { [key: string]: string; };
     /**
+     * What imports have said about the person's consent. Opt-outs are not listed here.
+     */
+    consent?: Array<ContactAnswer>;
+    /**
      * Time at which the contact was created.
      */
     created_at: string;
@@ -1752,6 +1807,24 @@ export interface Contact {
      * Phone number in E.164 format.
      */
     phone_number: string;
+}
+/**
+ * An answer about consent that a contact has stored.
+ * @export
+ * @interface ContactAnswer
+ */
+export interface ContactAnswer {
+    /**
+     * `yes`, `no` or `unclear`.
+     */
+    answer: string;
+    /**
+     * `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
+     * `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
+     * `unrecorded` is a no that version 0.6 has imported. `column:NAME` is a stop mark, such as
+     * `Blocked`, that holds until the column gets another text.
+     */
+    question: string;
 }
 /**
  * A contact that the recipient can save.
@@ -2031,7 +2104,7 @@ export interface ContactPageResponse {
  */
 export interface ContactProgress {
     /**
-     * Contacts that joined the group, left it or were deleted.
+     * Contacts that joined the group, left it, lost the column or were deleted.
      */
     changed: number;
     /**
@@ -2145,7 +2218,7 @@ export interface ContactScan {
     uncompared: Array<UncomparedCells>;
     /**
      * The values of `column` among the matches of this step. An empty value stands for the
-     * contacts without this column.
+     * contacts without this column. A contact with several tags counts for each of them.
      */
     values: Array<ValueCount>;
 }
@@ -2913,6 +2986,10 @@ export interface ExcludedRows {
  */
 export interface Exclusion {
     /**
+     * Whether the audience has every contact of the account.
+     */
+    all_contacts?: boolean;
+    /**
      * Rows of earlier batches.
      */
     batches: Array<ExcludedRows>;
@@ -3337,7 +3414,7 @@ export interface Imported {
     rows: number;
 }
 /**
- * What an import of contacts did about groups, names and columns.
+ * What an import of contacts did about groups, names, columns and consent.
  * @export
  * @interface ImportedContacts
  */
@@ -3347,13 +3424,26 @@ export interface ImportedContacts {
      */
     agreed_again?: number;
     /**
+     * The columns that are or may be about consent. You can decide with `consent` or `only`.
+     */
+    answer_columns?: Array<AnswerColumn>;
+    /**
+     * The columns in which stored values are lost, or in which the rows of one person differ.
+     */
+    changed_columns?: Array<ChangedColumn>;
+    /**
      * The columns of the list that contacts keep beside `name` and `label`, at most 200.
      */
     columns?: Array<string>;
     /**
-     * Rows that say no. Their people get no marketing until a later import says yes.
+     * Rows that say no to WhatsApp or to marketing in general, which opts their people out of
+     * marketing.
      */
     declined?: number;
+    /**
+     * Rows that say no to SMS or email, and whose contacts get no marketing because of that.
+     */
+    declined_other_channel?: number;
     /**
      * The first of those columns.
      */
@@ -3363,9 +3453,17 @@ export interface ImportedContacts {
      */
     faulty_columns?: Array<string>;
     /**
+     * The phone number of the first person whose rows differ.
+     */
+    first_differing?: string | null;
+    /**
      * Rows that put an existing contact into a group.
      */
     joined: number;
+    /**
+     * Rows that empty a cell with a stop mark, such as `Blocked`. The mark stays in force.
+     */
+    kept_marks?: number;
     /**
      * Rows whose contact cannot be in a further group.
      */
@@ -3386,6 +3484,15 @@ export interface ImportedContacts {
      * Rows that changed the name of an existing contact.
      */
     renamed: number;
+    /**
+     * Rows that say yes, but whose contacts still get no marketing because of another answer.
+     */
+    still_declined?: number;
+    /**
+     * Rows with an unclear answer. A new contact then gets no marketing, and an existing one keeps
+     * its consent.
+     */
+    unclear?: number;
     /**
      * Rows that changed the label or other columns of an existing contact.
      */
@@ -8515,11 +8622,11 @@ export interface User {
  */
 export interface ValueCount {
     /**
-     * Rows with this value.
+     * Rows that a condition with `=` and this value selects.
      */
     rows: number;
     /**
-     * The text of the cells.
+     * The text of the cells, or one of their tags. A date has no time.
      */
     value: string;
 }

@@ -1901,6 +1901,328 @@ class ContactsApi:
 
 
     @validate_call
+    def delete_contact_column(
+        self,
+        body: models.ColumnDeletion,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> models.ContactProgressResponse:
+        """Deletes a column from all contacts, in steps.
+
+        Repeat the request with `next_cursor` until that is null. It is refused while an unfinished batch filters contacts by the column.
+
+        :param body: (required)
+        :type body: ColumnDeletion
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_contact_column_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def delete_contact_column_with_http_info(
+        self,
+        body: models.ColumnDeletion,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[models.ContactProgressResponse]:
+        """Deletes a column from all contacts, in steps.
+
+        Repeat the request with `next_cursor` until that is null. It is refused while an unfinished batch filters contacts by the column.
+
+        :param body: (required)
+        :type body: ColumnDeletion
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_contact_column_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def delete_contact_column_without_preload_content(
+        self,
+        body: models.ColumnDeletion,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Deletes a column from all contacts, in steps.
+
+        Repeat the request with `next_cursor` until that is null. It is refused while an unfinished batch filters contacts by the column.
+
+        :param body: (required)
+        :type body: ColumnDeletion
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_contact_column_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _delete_contact_column_serialize(
+        self,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-columns/delete',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
     def delete_contact_group(
         self,
         id: Annotated[StrictInt, Field(description="The id of the group")],
@@ -2222,7 +2544,7 @@ class ContactsApi:
     ) -> models.ContactProgressResponse:
         """Deletes all matching contacts, in steps.
 
-        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null. To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
 
         :param body: (required)
         :type body: MatchingContacts
@@ -2304,7 +2626,7 @@ class ContactsApi:
     ) -> ApiResponse[models.ContactProgressResponse]:
         """Deletes all matching contacts, in steps.
 
-        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null. To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
 
         :param body: (required)
         :type body: MatchingContacts
@@ -2386,7 +2708,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Deletes all matching contacts, in steps.
 
-        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null. To see the warnings of a filter before anybody is deleted, count with `GET /contacts/scan`.
 
         :param body: (required)
         :type body: MatchingContacts
@@ -3172,10 +3494,11 @@ class ContactsApi:
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> models.ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A contact also keeps its answers about consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in general opts the person out of marketing.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -3197,6 +3520,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -3232,6 +3557,7 @@ class ContactsApi:
             import_id=import_id,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3290,10 +3616,11 @@ class ContactsApi:
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> ApiResponse[models.ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A contact also keeps its answers about consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in general opts the person out of marketing.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -3315,6 +3642,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -3350,6 +3679,7 @@ class ContactsApi:
             import_id=import_id,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3408,10 +3738,11 @@ class ContactsApi:
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A contact also keeps its answers about consent, and only a yes to the same question lifts a no. A no to WhatsApp or to marketing in general opts the person out of marketing.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -3433,6 +3764,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -3468,6 +3801,7 @@ class ContactsApi:
             import_id=import_id,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3508,6 +3842,7 @@ class ContactsApi:
         import_id,
         skip_columns,
         date_order,
+        consent,
         only,
         _request_auth,
         _content_type,
@@ -3519,6 +3854,7 @@ class ContactsApi:
 
         _collection_formats: Dict[str, str] = {
             'skip_columns': 'multi',
+            'consent': 'multi',
             'only': 'multi',
         }
 
@@ -3568,6 +3904,10 @@ class ContactsApi:
         if date_order is not None:
             
             _query_params.append(('date_order', date_order.value))
+            
+        if consent is not None:
+            
+            _query_params.append(('consent', consent))
             
         if only is not None:
             
@@ -4900,6 +5240,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> models.ImportedResponse:
         """Shows what an import of contacts would do.
 
@@ -4922,6 +5263,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -4956,6 +5299,7 @@ class ContactsApi:
             update_names=update_names,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -5013,6 +5357,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> ApiResponse[models.ImportedResponse]:
         """Shows what an import of contacts would do.
 
@@ -5035,6 +5380,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -5069,6 +5416,7 @@ class ContactsApi:
             update_names=update_names,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -5126,6 +5474,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
+        consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
     ) -> RESTResponseType:
         """Shows what an import of contacts would do.
 
@@ -5148,6 +5497,8 @@ class ContactsApi:
         :type skip_columns: List[str]
         :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
+        :param consent: Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated
+        :type consent: List[str]
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -5182,6 +5533,7 @@ class ContactsApi:
             update_names=update_names,
             skip_columns=skip_columns,
             date_order=date_order,
+            consent=consent,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -5221,6 +5573,7 @@ class ContactsApi:
         update_names,
         skip_columns,
         date_order,
+        consent,
         only,
         _request_auth,
         _content_type,
@@ -5232,6 +5585,7 @@ class ContactsApi:
 
         _collection_formats: Dict[str, str] = {
             'skip_columns': 'multi',
+            'consent': 'multi',
             'only': 'multi',
         }
 
@@ -5277,6 +5631,10 @@ class ContactsApi:
         if date_order is not None:
             
             _query_params.append(('date_order', date_order.value))
+            
+        if consent is not None:
+            
+            _query_params.append(('consent', consent))
             
         if only is not None:
             
@@ -6350,7 +6708,7 @@ class ContactsApi:
     ) -> models.ContactScanResponse:
         """Counts matching contacts and their values, in steps.
 
-        Repeat the request with `next_before` until that is null.
+        Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and `condition_without_effect` hold for all contacts only if every step has them.
 
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str
@@ -6449,7 +6807,7 @@ class ContactsApi:
     ) -> ApiResponse[models.ContactScanResponse]:
         """Counts matching contacts and their values, in steps.
 
-        Repeat the request with `next_before` until that is null.
+        Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and `condition_without_effect` hold for all contacts only if every step has them.
 
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str
@@ -6548,7 +6906,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Counts matching contacts and their values, in steps.
 
-        Repeat the request with `next_before` until that is null.
+        Repeat the request with `next_before` until that is null. The warnings `condition_unmet` and `condition_without_effect` hold for all contacts only if every step has them.
 
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str

@@ -700,7 +700,7 @@ class SuppressionsApi:
     ) -> models.Done:
         """Removes an opt-out.
 
-        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
+        Removes your entry and any no that the recipient's contact has stored, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -779,7 +779,7 @@ class SuppressionsApi:
     ) -> ApiResponse[models.Done]:
         """Removes an opt-out.
 
-        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
+        Removes your entry and any no that the recipient's contact has stored, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -858,7 +858,7 @@ class SuppressionsApi:
     ) -> RESTResponseType:
         """Removes an opt-out.
 
-        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
+        Removes your entry and any no that the recipient's contact has stored, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -3003,6 +3003,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        source: Annotated[Optional[models.OptOutSource], Field(description="Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources")] = None,
     ) -> models.SuppressionPageResponse:
         """Lists recipients who opted out.
 
@@ -3014,6 +3015,8 @@ class SuppressionsApi:
         :type per_page: int
         :param cursor: The next_cursor of the previous page
         :type cursor: str
+        :param source: Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources
+        :type source: OptOutSource
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3040,6 +3043,7 @@ class SuppressionsApi:
             page=page,
             per_page=per_page,
             cursor=cursor,
+            source=source,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3086,6 +3090,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        source: Annotated[Optional[models.OptOutSource], Field(description="Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources")] = None,
     ) -> ApiResponse[models.SuppressionPageResponse]:
         """Lists recipients who opted out.
 
@@ -3097,6 +3102,8 @@ class SuppressionsApi:
         :type per_page: int
         :param cursor: The next_cursor of the previous page
         :type cursor: str
+        :param source: Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources
+        :type source: OptOutSource
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3123,6 +3130,7 @@ class SuppressionsApi:
             page=page,
             per_page=per_page,
             cursor=cursor,
+            source=source,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3169,6 +3177,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        source: Annotated[Optional[models.OptOutSource], Field(description="Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources")] = None,
     ) -> RESTResponseType:
         """Lists recipients who opted out.
 
@@ -3180,6 +3189,8 @@ class SuppressionsApi:
         :type per_page: int
         :param cursor: The next_cursor of the previous page
         :type cursor: str
+        :param source: Only the opt-outs with this `source`, such as `contact_import`. Follow `next_cursor` until it is null, because a page can then be short or empty, and `total` counts all sources
+        :type source: OptOutSource
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3206,6 +3217,7 @@ class SuppressionsApi:
             page=page,
             per_page=per_page,
             cursor=cursor,
+            source=source,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3235,6 +3247,7 @@ class SuppressionsApi:
         page,
         per_page,
         cursor,
+        source,
         _request_auth,
         _content_type,
         _headers,
@@ -3268,6 +3281,10 @@ class SuppressionsApi:
         if cursor is not None:
             
             _query_params.append(('cursor', cursor))
+            
+        if source is not None:
+            
+            _query_params.append(('source', source.value))
             
         # process the header parameters
         # process the form parameters

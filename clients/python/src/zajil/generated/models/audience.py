@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictInt
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.earlier_rows import EarlierRows
@@ -20,11 +20,12 @@ class Audience(BaseModel):
     """
     Everybody who is in at least one of these groups and batches.
     """ # noqa: E501
+    all_contacts: Optional[StrictBool] = Field(default=None, description="Set this to true, in place of groups, for every contact of the account. It is not possible in `exclude`. Default: false.")
     batches: Optional[Annotated[List[EarlierRows], Field(max_length=20)]] = Field(default=None, description="Rows of up to 20 earlier batches.")
     group_id: Optional[StrictInt] = Field(default=None, description="Id of a group of contacts. For several, use `group_ids`.")
     group_ids: Optional[Annotated[List[StrictInt], Field(max_length=20)]] = Field(default=None, description="Ids of up to 20 groups.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batches", "group_id", "group_ids"]
+    __properties: ClassVar[List[str]] = ["all_contacts", "batches", "group_id", "group_ids"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -79,6 +80,11 @@ class Audience(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if all_contacts (nullable) is None
+        # and model_fields_set contains the field
+        if self.all_contacts is None and "all_contacts" in self.model_fields_set:
+            _dict['all_contacts'] = None
+
         # set to None if batches (nullable) is None
         # and model_fields_set contains the field
         if self.batches is None and "batches" in self.model_fields_set:
@@ -106,6 +112,7 @@ class Audience(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "all_contacts": obj.get("all_contacts"),
             "batches": [EarlierRows.from_dict(_item) for _item in obj["batches"]] if obj.get("batches") is not None else None,
             "group_id": obj.get("group_id"),
             "group_ids": obj.get("group_ids")

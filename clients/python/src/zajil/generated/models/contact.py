@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.contact_answer import ContactAnswer
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -21,6 +22,7 @@ class Contact(BaseModel):
     A contact.
     """ # noqa: E501
     columns: Optional[Dict[str, StrictStr]] = Field(default=None, description="The columns beside `name` and `label` in which the contact has a text.")
+    consent: Optional[List[ContactAnswer]] = Field(default=None, description="What imports have said about the person's consent. Opt-outs are not listed here.")
     created_at: datetime = Field(description="Time at which the contact was created.")
     group_id: Optional[StrictInt] = Field(default=None, description="The first of `group_ids`.")
     group_ids: Optional[List[StrictInt]] = Field(default=None, description="All groups of the contact.")
@@ -29,7 +31,7 @@ class Contact(BaseModel):
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: StrictStr = Field(description="Phone number in E.164 format.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["columns", "created_at", "group_id", "group_ids", "id", "label", "name", "phone_number"]
+    __properties: ClassVar[List[str]] = ["columns", "consent", "created_at", "group_id", "group_ids", "id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -73,6 +75,12 @@ class Contact(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in consent (list)
+        _items = []
+        if self.consent:
+            for _item_consent in self.consent:
+                _items.append(_item_consent.to_dict() if _item_consent is not None else None)
+            _dict['consent'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -106,6 +114,7 @@ class Contact(BaseModel):
 
         _obj = cls.model_validate({
             "columns": obj.get("columns"),
+            "consent": [ContactAnswer.from_dict(_item) for _item in obj["consent"]] if obj.get("consent") is not None else None,
             "created_at": obj.get("created_at"),
             "group_id": obj.get("group_id"),
             "group_ids": obj.get("group_ids"),

@@ -19,7 +19,7 @@ class ContactProgress(BaseModel):
     """
     Progress of a change to all matching contacts. The counts include the earlier steps.
     """ # noqa: E501
-    changed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Contacts that joined the group, left it or were deleted.")
+    changed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Contacts that joined the group, left it, lost the column or were deleted.")
     checked: Annotated[int, Field(strict=True, ge=0)] = Field(description="How much of `total` is done.")
     is_counting: StrictBool = Field(description="The matches are counted first. Nothing is changed during that time.")
     matched: Annotated[int, Field(strict=True, ge=0)] = Field(description="Contacts that matched when they were counted.")

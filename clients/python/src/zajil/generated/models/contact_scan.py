@@ -29,7 +29,7 @@ class ContactScan(BaseModel):
     next_before: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The `before` of the next step. Null after the last one.")
     total: Annotated[int, Field(strict=True, ge=0)] = Field(description="Contacts that all steps of a scan read together.")
     uncompared: List[UncomparedCells] = Field(description="Cells that `only` cannot compare with a date or a number. Their contacts do not match.")
-    values: List[ValueCount] = Field(description="The values of `column` among the matches of this step. An empty value stands for the contacts without this column.")
+    values: List[ValueCount] = Field(description="The values of `column` among the matches of this step. An empty value stands for the contacts without this column. A contact with several tags counts for each of them.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["checked", "contacts", "has_more_values", "matched", "next_before", "total", "uncompared", "values"]
 

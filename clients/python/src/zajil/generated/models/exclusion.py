@@ -8,8 +8,8 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictInt
-from typing import Any, ClassVar, Dict, List
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt
+from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.excluded_rows import ExcludedRows
 from typing import Optional, Set
 from typing_extensions import Self
@@ -19,10 +19,11 @@ class Exclusion(BaseModel):
     """
     The people whom a batch takes, skips, or has not wholly copied.
     """ # noqa: E501
+    all_contacts: Optional[StrictBool] = Field(default=None, description="Whether the audience has every contact of the account.")
     batches: List[ExcludedRows] = Field(description="Rows of earlier batches.")
     group_ids: List[StrictInt] = Field(description="Ids of groups of contacts.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batches", "group_ids"]
+    __properties: ClassVar[List[str]] = ["all_contacts", "batches", "group_ids"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,6 +90,7 @@ class Exclusion(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "all_contacts": obj.get("all_contacts"),
             "batches": [ExcludedRows.from_dict(_item) for _item in obj["batches"]] if obj.get("batches") is not None else None,
             "group_ids": obj.get("group_ids")
         })

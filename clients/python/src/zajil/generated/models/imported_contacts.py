@@ -11,28 +11,37 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.answer_column import AnswerColumn
+from zajil.generated.models.changed_column import ChangedColumn
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
 class ImportedContacts(BaseModel):
     """
-    What an import of contacts did about groups, names and columns.
+    What an import of contacts did about groups, names, columns and consent.
     """ # noqa: E501
     agreed_again: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="People whose yes lifts the no of an earlier import.")
+    answer_columns: Optional[List[AnswerColumn]] = Field(default=None, description="The columns that are or may be about consent. You can decide with `consent` or `only`.")
+    changed_columns: Optional[List[ChangedColumn]] = Field(default=None, description="The columns in which stored values are lost, or in which the rows of one person differ.")
     columns: Optional[List[StrictStr]] = Field(default=None, description="The columns of the list that contacts keep beside `name` and `label`, at most 200.")
-    declined: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say no. Their people get no marketing until a later import says yes.")
+    declined: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say no to WhatsApp or to marketing in general, which opts their people out of marketing.")
+    declined_other_channel: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say no to SMS or email, and whose contacts get no marketing because of that.")
     dropped_columns: Optional[List[StrictStr]] = Field(default=None, description="The first of those columns.")
     faulty_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns in which a cell is not stored, because it has an error such as `#N/A`.")
+    first_differing: Optional[StrictStr] = Field(default=None, description="The phone number of the first person whose rows differ.")
     joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that put an existing contact into a group.")
+    kept_marks: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that empty a cell with a stop mark, such as `Blocked`. The mark stays in force.")
     not_joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose contact cannot be in a further group.")
     not_renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would have changed a name with `update_names`.")
     other_group: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that name another group than the parameter `group_id`, and follow their own.")
     over_limit: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are imported without some columns, because those exceed a limit.")
     renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that changed the name of an existing contact.")
+    still_declined: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say yes, but whose contacts still get no marketing because of another answer.")
+    unclear: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows with an unclear answer. A new contact then gets no marketing, and an existing one keeps its consent.")
     updated: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that changed the label or other columns of an existing contact.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["agreed_again", "columns", "declined", "dropped_columns", "faulty_columns", "joined", "not_joined", "not_renamed", "other_group", "over_limit", "renamed", "updated"]
+    __properties: ClassVar[List[str]] = ["agreed_again", "answer_columns", "changed_columns", "columns", "declined", "declined_other_channel", "dropped_columns", "faulty_columns", "first_differing", "joined", "kept_marks", "not_joined", "not_renamed", "other_group", "over_limit", "renamed", "still_declined", "unclear", "updated"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -76,10 +85,27 @@ class ImportedContacts(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in answer_columns (list)
+        _items = []
+        if self.answer_columns:
+            for _item_answer_columns in self.answer_columns:
+                _items.append(_item_answer_columns.to_dict() if _item_answer_columns is not None else None)
+            _dict['answer_columns'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in changed_columns (list)
+        _items = []
+        if self.changed_columns:
+            for _item_changed_columns in self.changed_columns:
+                _items.append(_item_changed_columns.to_dict() if _item_changed_columns is not None else None)
+            _dict['changed_columns'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if first_differing (nullable) is None
+        # and model_fields_set contains the field
+        if self.first_differing is None and "first_differing" in self.model_fields_set:
+            _dict['first_differing'] = None
 
         return _dict
 
@@ -94,16 +120,23 @@ class ImportedContacts(BaseModel):
 
         _obj = cls.model_validate({
             "agreed_again": obj.get("agreed_again"),
+            "answer_columns": [AnswerColumn.from_dict(_item) for _item in obj["answer_columns"]] if obj.get("answer_columns") is not None else None,
+            "changed_columns": [ChangedColumn.from_dict(_item) for _item in obj["changed_columns"]] if obj.get("changed_columns") is not None else None,
             "columns": obj.get("columns"),
             "declined": obj.get("declined"),
+            "declined_other_channel": obj.get("declined_other_channel"),
             "dropped_columns": obj.get("dropped_columns"),
             "faulty_columns": obj.get("faulty_columns"),
+            "first_differing": obj.get("first_differing"),
             "joined": obj.get("joined"),
+            "kept_marks": obj.get("kept_marks"),
             "not_joined": obj.get("not_joined"),
             "not_renamed": obj.get("not_renamed"),
             "other_group": obj.get("other_group"),
             "over_limit": obj.get("over_limit"),
             "renamed": obj.get("renamed"),
+            "still_declined": obj.get("still_declined"),
+            "unclear": obj.get("unclear"),
             "updated": obj.get("updated")
         })
         # store additional fields in additional_properties

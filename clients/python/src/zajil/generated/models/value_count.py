@@ -19,8 +19,8 @@ class ValueCount(BaseModel):
     """
     A value of a column, and how often it occurs.
     """ # noqa: E501
-    rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows with this value.")
-    value: StrictStr = Field(description="The text of the cells.")
+    rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that a condition with `=` and this value selects.")
+    value: StrictStr = Field(description="The text of the cells, or one of their tags. A date has no time.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["rows", "value"]
 

@@ -159,6 +159,7 @@ async fn create_contact(call: &Call<CreateContact>) -> Answer<Reply<Contact>> {
     let country = default_country(call).await?;
     let (mut body, mut report) = call.body_and_report()?;
     let columns = columns::check(body.columns.take())?;
+    columns::check_declared(call, None, &columns).await?;
     let new = check_new_contact(body, columns, country, &mut report);
     call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
@@ -190,6 +191,7 @@ async fn change(
     let country = default_country(call).await?;
 
     let columns = columns::check(body.columns.take())?;
+    columns::check_declared(call, Some(id), &columns).await?;
     let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
     if let Some(group) = change.group_id {

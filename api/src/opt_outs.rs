@@ -44,7 +44,9 @@ pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
     Suppression {
         phone_number: entry.recipient.to_string(),
         scope: entry.scope.into(),
-        reason: shown_reason(&entry),
+        reason: entry
+            .reason
+            .map(|reason| shown_reason(&entry.source, reason)),
         source: entry.source.as_str().into(),
         created_at: ApiTime(entry.created_at),
         missing: Vec::new(),
@@ -52,15 +54,13 @@ pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
 }
 
 /// The stored reason of an imported opt-out also tells which import gave each answer.
-fn shown_reason(entry: &opt_outs::Suppression) -> Option<String> {
-    let reason = entry.reason.as_deref()?;
-    let answers = Answers::parse(reason);
-    let has_answers = entry.source == CONTACT_IMPORT && !answers.is_empty();
-    Some(if has_answers {
+fn shown_reason(source: &str, reason: String) -> String {
+    let answers = Answers::parse(&reason);
+    if source == CONTACT_IMPORT && !answers.is_empty() {
         answers.to_string()
     } else {
-        reason.to_owned()
-    })
+        reason
+    }
 }
 
 async fn list_suppressions(call: &Call<ListSuppressions>) -> Answer<Paged<Suppression>> {

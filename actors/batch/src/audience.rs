@@ -19,6 +19,7 @@ use super::{
 };
 use contacts::{ContactHeader, ContactTest, GroupSource};
 
+mod answers;
 pub(super) mod contacts;
 
 /// A person who is in several sources comes several times.
@@ -31,6 +32,8 @@ pub struct AudienceReader<'a> {
     source: Option<Source<'a>>,
     /// An exclusion needs no columns, and also covers rows that another attempt has.
     is_exclusion: bool,
+    /// Whether an audience check reads the rows, which needs the answers of their contacts.
+    is_check: bool,
     /// The batch that takes the rows.
     target: Option<Box<BatchRecord>>,
     rows: u64,
@@ -73,6 +76,7 @@ struct BatchSource<'a> {
     /// The audience of the batch, if the copies are checked against it.
     inherited: Option<Audience>,
     accepted: u64,
+    is_to_contacts: bool,
     /// To what the lists of the batch say no, by the hash of a consent key.
     declined: FxHashMap<u64, OptOutScope>,
 }
@@ -90,6 +94,7 @@ impl Batches {
             unread_groups: audience.groups_to_read().into_iter(),
             source: None,
             is_exclusion: false,
+            is_check: false,
             target: None,
             rows: 0,
             gaps: Gaps::default(),
@@ -110,7 +115,16 @@ impl<'a> AudienceReader<'a> {
     ) -> Result<Option<Vec<UploadRow>>, BatchError> {
         loop {
             let mut block = match &mut self.source {
-                Some(Source::Batch(batch)) => batch.next_block(&mut self.gaps).await?,
+                Some(Source::Batch(batch)) => {
+                    let mut rows = batch.next_block(&mut self.gaps).await?;
+                    if self.is_check || !self.is_exclusion {
+                        let (batches, account) = (self.batches, self.account);
+                        let renewed =
+                            batches.renew_answers(account, &mut rows, batch.is_to_contacts);
+                        Box::pin(renewed).await?;
+                    }
+                    rows
+                }
                 Some(Source::Group(group)) => group.next_block(takes).await?,
                 Some(Source::Kept(kept)) => kept.next_block(&mut self.gaps).await?,
                 None => Vec::new(),
@@ -147,6 +161,11 @@ impl<'a> AudienceReader<'a> {
 
     pub(super) const fn for_exclusion(mut self) -> Self {
         self.is_exclusion = true;
+        self
+    }
+
+    pub(super) const fn for_check(mut self) -> Self {
+        self.is_check = true;
         self
     }
 
@@ -196,6 +215,7 @@ impl<'a> AudienceReader<'a> {
                     .filter(|taker| inherits_definition(taker, wanted, &record))
                     .map(|_| record.checked_audience()),
                 accepted: progress.unwrap_or_default().accepted,
+                is_to_contacts: record.checked_audience().has_contacts(),
                 declined,
             }))));
         }

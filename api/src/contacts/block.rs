@@ -194,15 +194,17 @@ impl Said {
     fn of(row: &ReadRow, is_lifted: bool) -> Self {
         let obstacle = row.answers.without_marks().obstacle();
         let mut answers = row.answers.iter();
-        let says_yes =
-            answers.any(|answer| answer.reply == Reply::Yes && answer.question != Question::Mark);
+        let says_yes = answers.any(|answer| {
+            matches!(answer.reply, Reply::Yes | Reply::EarlierYes)
+                && answer.question != Question::Mark
+        });
         let reply = obstacle.as_ref().map(|obstacle| obstacle.reply);
         Self {
             is_taken: matches!(row.content, Content::Taken(..)),
             says_yes: says_yes && obstacle.is_none(),
             says_no_to_other_channel: reply == Some(Reply::No)
                 && obstacle.is_some_and(|own| own.question.is_about_other_channel()),
-            is_unclear: reply == Some(Reply::Unclear),
+            is_unclear: matches!(reply, Some(Reply::Unclear | Reply::Other)),
             is_lifted,
         }
     }

@@ -165,7 +165,7 @@ fn cells(entry: Suppression) -> [String; COLUMNS.len()] {
     [
         entry.recipient.to_string(),
         entry.scope.label().to_owned(),
-        super::shown_reason(&entry).unwrap_or_default(),
+        super::shown_reason(&entry.source, entry.reason.unwrap_or_default()),
         entry.source,
         ApiTime(entry.created_at).to_string(),
     ]

@@ -3,8 +3,8 @@
 //! This file reads one cell, and [`judge`] decides about a whole row.
 
 use super::consent_words::{
-    ACTIVE, AROUND_STOP_MARKS, BLOCKED, DECLINED, FIELDS, MARKETING, MEDIA, NO, OPT_IN, OPT_OUT,
-    QUALIFIERS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
+    ACTIVE, AROUND_STOP_MARKS, BLOCKED, DECLINED, EMAIL, FIELDS, MARKETING, MEDIA, NO, OPT_IN,
+    OPT_OUT, QUALIFIERS, SMS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
 use super::{ContactColumn, is_question, items, key, letters};
@@ -49,13 +49,13 @@ pub enum Medium {
 
 impl Medium {
     fn of(name: &str) -> Option<Self> {
-        let is_sms = name.contains("sms") || name.contains("text");
+        let is_sms = SMS.occurs_in(name);
         if is_sms && !name.contains("whatsapp") {
             Some(Self::Sms)
         } else if WHATSAPP.occurs_in(name) || name.starts_with("wa") {
             Some(Self::WhatsApp)
         } else {
-            (name.contains("mail") || name.contains("correo")).then_some(Self::Email)
+            EMAIL.occurs_in(name).then_some(Self::Email)
         }
     }
 }
@@ -175,13 +175,12 @@ impl ConsentColumn {
         let (cell, word) = (cell.trim(), key(cell));
         // A date says when the answer was yes.
         let answer = yes_or_no(cell, &word).or_else(|| is_date(cell).then_some(true));
-        let is_ticked = || answer == Some(true) || word == "x" || says_stop(cell);
         Some(match self.kind {
             Kind::Answers => return None,
             Kind::Stop if answer == Some(false) || cell.is_empty() || is_null(cell) => {
                 Consent::Probable
             }
-            Kind::Stop => return is_ticked().then_some(Consent::Stopped),
+            Kind::Stop => return is_ticked(cell, &word).then_some(Consent::Stopped),
             _ if OPT_OUT.has(&word) => Consent::Denied,
             _ if SUBSCRIBED.has(&word) => Consent::Given,
             Kind::Status if ACTIVE.has(&word) => Consent::Probable,
@@ -197,7 +196,7 @@ impl ConsentColumn {
             // In a list of opt-outs, the time may only be unknown.
             Kind::OptOutTime if cell.is_empty() => Consent::Probable,
             _ if is_null(cell) => Consent::Probable,
-            _ if is_ticked() => Consent::Denied,
+            _ if is_ticked(cell, &word) => Consent::Denied,
             _ if answer == Some(false) || cell.is_empty() => Consent::Given,
             _ => Consent::Unclear,
         })
@@ -241,6 +240,12 @@ fn is_date_of_consent(column: &str, cell: &str) -> bool {
     column.len() <= MAX_NAME_BYTES
         && is_date(cell)
         && OPT_IN.stands_among(&key(column), &[&MARKETING, &QUALIFIERS, &TIMES])
+}
+
+/// Returns whether a cell would stop messages under a name such as `Blocked`. `word` is its key.
+fn is_ticked(cell: &str, word: &str) -> bool {
+    let is_yes = yes_or_no(cell, word).unwrap_or_else(|| is_date(cell));
+    is_yes || word == "x" || OPT_OUT.has(word) || says_stop(cell)
 }
 
 fn first_answer(cell: &str) -> Option<bool> {

@@ -60,6 +60,12 @@ pub(super) static MARKETING: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static WHATSAPP: LazyLock<Words> =
     LazyLock::new(|| Words::new("WhatsApp, واتساب, broadcast, allow campaign"));
 
+/// Parts of the names of columns that are about text messages.
+pub(super) static SMS: LazyLock<Words> = LazyLock::new(|| Words::new("SMS, text, نصية, смс, 短信"));
+
+pub(super) static EMAIL: LazyLock<Words> =
+    LazyLock::new(|| Words::new("mail, correo, courriel, بريد إلكتروني, البريد الإلكتروني"));
+
 /// Some tools list in one cell what a person has agreed to.
 pub(super) static MEDIA: LazyLock<Words> =
     LazyLock::new(|| Words::new("WhatsApp, SMS, email, web, mobile, push, direct mail"));

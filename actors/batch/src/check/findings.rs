@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap;
 use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::batch::check::{CheckCounts, Standing};
 use zajil_model::column::Filter;
+use zajil_model::column::consent::ANSWERS_COLUMN;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::Reason;
@@ -193,20 +194,31 @@ impl Check {
         seeks_new_members: bool,
         findings: &mut Findings,
     ) -> Result<(), BatchError> {
-        let mut reader = self.batches.read_audience(self.record.account, audience);
+        if audience.batches.is_empty() {
+            return Ok(());
+        }
+        let rules = self.member_rules().await?;
+        let reader = self.batches.read_audience(self.record.account, audience);
+        let mut reader = reader.for_check();
         if filters.is_empty() {
             reader = reader.for_exclusion();
         }
         while let Some(block) = self.next_people(&mut reader, &mut |_, _| true).await? {
             for (copy, person) in block {
-                let stored = copy.row.map(|row| row.variables).unwrap_or_default();
+                let mut stored = copy.row.map(|row| row.variables).unwrap_or_default();
+                let answers = stored
+                    .extract_if(.., |cell| cell.0 == ANSWERS_COLUMN)
+                    .next();
+                let standing = answers.map_or(Standing::Member, |(_, answers)| {
+                    rules.standing_of(&[(ANSWERS_COLUMN, answers.as_str())])
+                });
                 let cells = stored
                     .iter()
                     .map(|(name, text)| (name.as_str(), text.as_str()));
                 // Retention may have deleted the cells since they were judged.
                 let is_member = stored.is_empty()
                     || filters.iter_mut().all(|filter| filter.takes(cells.clone()));
-                if is_member && !findings.note(&person, Standing::Member) && seeks_new_members {
+                if is_member && !findings.note(&person, standing) && seeks_new_members {
                     findings.people.insert(person.key(), Standing::Member);
                 }
             }

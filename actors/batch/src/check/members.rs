@@ -100,6 +100,11 @@ impl MemberRules<'_> {
     fn standing(&self, contact: &Contact) -> Standing {
         let answers = contact.answers.to_string();
         let cells = contact.cells().chain([(ANSWERS_COLUMN, answers.as_str())]);
+        self.standing_of(&Vec::from_iter(cells))
+    }
+
+    pub(super) fn standing_of(&self, cells: &[(&str, &str)]) -> Standing {
+        let cells = cells.iter().copied();
         let cell = |(name, text)| Cell::plain(name, text, self.consent.get::<str>(name).copied());
         let cells = Vec::from_iter(cells.map(cell));
         let wanted = Wanted::for_purpose(self.record.text.purpose());

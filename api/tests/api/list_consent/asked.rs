@@ -102,3 +102,33 @@ async fn wrong_declaration_imports_nobody() {
     }
     assert_eq!(server.get("/contacts").await.data()["total"], 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn declared_column_is_a_question_of_its_own() {
+    let server = with_club(0).await;
+    say(&server, 1, "Accepts Marketing=no").await;
+    say(&server, 1, "Calls=yes ?? consent=Calls%3Dyes").await;
+    say(&server, 2, "Calls=yes & News=no ?? consent=News%3Dyes").await;
+    say(&server, 2, "Calls=yes").await;
+    say(&server, 3, "News=yes").await;
+    say(&server, 3, "News=Not interested").await;
+    say(&server, 4, "News=Later").await;
+    say(&server, 4, "News=yes").await;
+    say(&server, 4, "News=").await;
+
+    assert_eq!(club_reached(&server, "marketing").await, [4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn declared_column_is_not_changed_by_hand() {
+    let server = with_club(0).await;
+    say(&server, 1, "News=yes ?? consent=News%3Dyes").await;
+    let path = contact_path(&server, 1).await;
+    let set = |text| server.call("PATCH", &path, json!({ "columns": { "news": text } }));
+
+    assert_eq!(set("yes").await.status, 200);
+    assert_eq!(
+        set("no").await.field_causes(),
+        ["columns: contact_column_is_consent"]
+    );
+}

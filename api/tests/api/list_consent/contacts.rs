@@ -363,3 +363,25 @@ async fn yes_in_an_old_export_lifts_nothing() {
 
     assert_eq!(gets(&server, 1).await, SingleServiceMessages);
 }
+
+#[tokio::test(start_paused = true)]
+async fn follow_up_obeys_what_its_contacts_have_said_since() {
+    let server = with_club(6).await;
+    let first = to_club(&server, json!({})).await;
+    reached(&server, first).await;
+    say(&server, 1, "Accepts SMS Marketing=no").await;
+    say(&server, 2, "Status=Blocked").await;
+
+    let second = create(&server, batch("Again")).await;
+    take(&server, second, rows_of(first, "not_read")).await;
+    take(&server, second, rows_of(first, "read")).await;
+    say(&server, 3, "Tags=STOP").await;
+
+    assert_eq!(reached(&server, second).await, [4, 5, 6]);
+    say(&server, 4, "WhatsApp opt-in=no").await;
+    let mut notice = batch("We have moved");
+    notice["purpose"] = json!("service");
+    let third = create(&server, notice).await;
+    take(&server, third, rows_of(second, "delivered")).await;
+    assert_eq!(reached(&server, third).await, [5, 6]);
+}

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::Question;
+use super::{Question, names_offers};
 use crate::address::fnv1a;
 use crate::column::letters;
 
-/// Letters of a column's name by which its mark is found again: enough to tell columns apart.
+/// Letters of a column's name by which its answer or mark is found again: enough to tell columns apart.
 const MARK_LETTERS: usize = 60;
 
 crate::listed_enum! {
@@ -19,6 +19,8 @@ crate::listed_enum! {
         EarlierYes => "earlier yes",
         Yes => "yes",
         Unclear => "unclear",
+        /// Neither a no nor the yes that the sender has named, as `Not interested` is.
+        Other => "other",
         No => "no",
     }
 }
@@ -30,7 +32,7 @@ pub struct ImportTag(u32);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub question: Question,
-    /// Empty unless the question is [`Question::Mark`]. It has only small letters and digits.
+    /// Empty unless each column is a question of its own. It has only small letters and digits.
     pub(super) column: String,
     pub reply: Reply,
     /// For a no: the last import that gave it.
@@ -54,18 +56,24 @@ impl Answer {
         }
     }
 
-    pub(super) fn mark(column: &str, reply: Reply) -> Self {
+    pub(super) fn in_column(question: Question, column: &str, reply: Reply) -> Self {
         Self {
             column: mark_name(column),
-            ..Self::new(Question::Mark, reply)
+            ..Self::new(question, reply)
         }
+    }
+
+    pub(super) fn mark(column: &str, reply: Reply) -> Self {
+        Self::in_column(Question::Mark, column, reply)
     }
 
     /// Returns the name of the question, such as `whatsapp` or `column:status`.
     pub fn subject(&self) -> String {
-        match self.question {
-            Question::Mark => format!("{}:{}", self.question.label(), self.column),
-            question => question.label().to_owned(),
+        let label = self.question.label();
+        if self.question.names_column() {
+            format!("{label}:{}", self.column)
+        } else {
+            label.to_owned()
         }
     }
 
@@ -76,7 +84,7 @@ impl Answer {
         let (reply, import) = rest.split_once('#').unwrap_or((rest, ""));
         let is = |label: &str, text: &str| label.eq_ignore_ascii_case(text.trim());
         let question = *Question::ALL.iter().find(|own| is(own.label(), question))?;
-        (question == Question::Mark || column.is_empty()).then_some(Self {
+        (question.names_column() || column.is_empty()).then_some(Self {
             question,
             column: mark_name(column),
             reply: *Reply::ALL.iter().find(|own| is(own.label(), reply))?,
@@ -86,6 +94,18 @@ impl Answer {
 
     pub(super) fn has_subject_of(&self, other: &Self) -> bool {
         self.question == other.question && self.column == other.column
+    }
+
+    /// Whether a clear yes to this question takes back a no to the `earlier` one.
+    pub(super) fn asks_again(&self, earlier: &Self) -> bool {
+        use Question::*;
+        match (earlier.question, self.question) {
+            (Unrecorded, Declared) => names_offers(&self.column),
+            (Unrecorded, WhatsApp | WhatsAppMarketing | Messages | Marketing)
+            // A no to SMS only stands in for an answer about WhatsApp, so any yes to SMS will do.
+            | (Sms | SmsMarketing, Sms | SmsMarketing) => true,
+            _ => self.has_subject_of(earlier),
+        }
     }
 
     /// Whether the answer is an obstacle to marketing.

@@ -8,15 +8,15 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::answer::mark_name;
-use super::{Answer, Consent, ConsentColumn, Question, Reply};
-use crate::column::Columns;
+use super::{Answer, Consent, ConsentColumn, Question, Reply, is_ticked};
+use crate::column::{Columns, key};
 
 /// The column in which exports and the rows of an audience have the answers of their contacts.
 pub const ANSWERS_COLUMN: &str = "zajil_consent";
 
-/// Number of answers that a contact keeps: all questions, and the marks of a dozen columns. One
-/// mark is enough to stop marketing, so further ones can be dropped.
-const MAX_ANSWERS: usize = 24;
+/// Number of answers that a contact keeps: all known questions, and twenty declared columns and
+/// marks. Marks are dropped first, because one of them is enough to stop marketing.
+const MAX_ANSWERS: usize = 30;
 
 /// At most one answer for each question. Stored as a text, such as `whatsapp=yes; sms=no#5f3a`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +73,16 @@ impl Answers {
         self.only(&|answer| answer.question != Question::Mark)
     }
 
+    /// Returns a contact's answers together with the stop marks among its cells.
+    #[must_use]
+    pub fn with_marks_of(&self, cells: &mut dyn Iterator<Item = (&str, &str)>) -> Self {
+        let mut all = self.clone();
+        for (name, _) in cells.filter(|(name, text)| is_mark(name, text)) {
+            all.add(Answer::mark(name, Reply::No));
+        }
+        all
+    }
+
     /// Adds the answers of another row of the same import.
     pub fn include(&mut self, other: &Self) {
         other.iter().for_each(|answer| self.add(answer.clone()));
@@ -94,8 +104,8 @@ impl Answers {
                 && (is_new || answer.reply != Reply::Unclear)
                 && !self.iter().any(|known| known.has_subject_of(answer));
             if is_kept {
-                let reply = answer.reply.max(Reply::Yes);
-                self.add(Answer::new(answer.question, reply));
+                let reply = answer.reply.clamp(Reply::Yes, Reply::Unclear);
+                self.add(Answer::in_column(answer.question, &answer.column, reply));
             }
         }
         for no in row.iter().filter(|answer| answer.reply == Reply::No) {
@@ -113,10 +123,7 @@ impl Answers {
     pub fn keep_emptied_marks(&mut self, before: &Columns, after: &Columns) -> bool {
         let mut has_kept = false;
         for (name, text) in before.iter().filter(|(name, _)| after.get(name).is_none()) {
-            let column = ConsentColumn::in_list(name, false, false);
-            if column.is_some_and(|column| column.refusal(text).is_some())
-                && !self.has_no_in(name, text)
-            {
+            if is_mark(name, text) && !self.has_no_in(name, text) {
                 self.add(Answer::mark(name, Reply::No));
                 has_kept = true;
             }
@@ -206,14 +213,22 @@ impl From<Answers> for String {
     }
 }
 
-/// Whether an answer takes back an earlier no, or settles an earlier unclear answer.
+/// Whether a stored cell stops marketing.
+pub(super) fn is_mark(column: &str, text: &str) -> bool {
+    // Most cells are no mark under any name, and reading a name is slow.
+    let may_be_mark = is_ticked(text.trim(), &key(text));
+    let kind = may_be_mark.then(|| ConsentColumn::in_list(column, false, false));
+    kind.flatten()
+        .is_some_and(|kind| kind.refusal(text).is_some())
+}
+
+/// Whether an answer that is not a no takes the place of an earlier one.
 fn replaces(answer: &Answer, earlier: &Answer) -> bool {
-    let is_asked_again = answer.question.lifts(earlier.question) && answer.column == earlier.column;
     let is_same_import = earlier.import.is_some() && earlier.import == answer.import;
-    is_asked_again
+    answer.asks_again(earlier)
         && match earlier.reply {
             Reply::No => answer.reply == Reply::Yes && !is_same_import,
             Reply::Unclear => matches!(answer.reply, Reply::Yes | Reply::EarlierYes),
-            _ => false,
+            _ => answer.reply == Reply::Other,
         }
 }

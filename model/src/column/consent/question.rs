@@ -1,4 +1,4 @@
-//! The questions that columns of consent ask, and which yes takes back which no.
+//! The questions that columns of consent ask.
 
 use super::{ConsentColumn, Kind, Medium};
 
@@ -21,6 +21,9 @@ crate::listed_enum! {
         SmsMarketing => "sms_marketing",
         /// Only a column that the sender has declared asks this.
         EmailMarketing => "email_marketing",
+        /// A column that the sender has declared, and that names no channel. It may ask about
+        /// anything, so each such column is a question of its own.
+        Declared => "question",
         /// A status or tag such as `Blocked`. Each column is a question of its own.
         Mark => "column",
     }
@@ -48,6 +51,10 @@ impl Question {
         !self.is_about_other_channel() && !matches!(self, Self::Mark)
     }
 
+    pub(super) const fn names_column(self) -> bool {
+        matches!(self, Self::Declared | Self::Mark)
+    }
+
     pub const fn is_about_other_channel(self) -> bool {
         matches!(self.medium(), Some(Medium::Sms | Medium::Email))
     }
@@ -66,16 +73,5 @@ impl Question {
             self,
             Self::WhatsApp | Self::Messages | Self::Status | Self::Sms
         )
-    }
-
-    /// Whether a clear yes to this question takes back a no to the `earlier` one.
-    pub(super) fn lifts(self, earlier: Self) -> bool {
-        use Question::*;
-        match earlier {
-            Unrecorded => matches!(self, WhatsApp | WhatsAppMarketing | Messages | Marketing),
-            // A no to SMS only stands in for an answer about WhatsApp, so any yes to SMS will do.
-            Sms | SmsMarketing => matches!(self, Sms | SmsMarketing),
-            _ => self == earlier,
-        }
     }
 }

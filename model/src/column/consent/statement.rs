@@ -1,6 +1,7 @@
 //! Reads what each cell of a row says about consent.
 
 use super::answer::mark_name;
+use super::answers::is_mark;
 use super::{
     Answer, Answers, Cell, Consent, ConsentColumn, Kind, Medium, Question, Reply, Row, Wanted,
     is_date_of_consent, names_offers, says_no, says_yes,
@@ -65,6 +66,7 @@ fn of_cell<'r>(
     let answers_clearly = is_declared || matches!(column.kind, Kind::OptIn | Kind::Status);
     let reply = match consent {
         Consent::Denied | Consent::Stopped => Some(Reply::No),
+        Consent::Unclear if is_declared && !cell.text.is_empty() => Some(Reply::Other),
         Consent::Unclear => Some(Reply::Unclear),
         Consent::Dated => Some(Reply::EarlierYes),
         Consent::Given if answers_clearly => Some(Reply::Yes),
@@ -72,6 +74,12 @@ fn of_cell<'r>(
     };
     let answer = |reply| match consent {
         Consent::Stopped => Answer::mark(cell.column, reply),
+        _ if is_declared
+            && column.medium.is_none()
+            && matches!(column.kind, Kind::Other | Kind::Stop) =>
+        {
+            Answer::in_column(Question::Declared, cell.column, reply)
+        }
         _ => Answer::new(Question::of(column), reply),
     };
     Some(Statement {
@@ -159,9 +167,7 @@ fn add_stored<'r>(
         // Somebody has edited the cell, and may have meant a no.
         let unreadable = || Answer::new(Question::Marketing, Reply::Unclear);
         let answer = Answer::parse(part).unwrap_or_else(unreadable);
-        let mut ignored = row.only.columns().filter(|name| row.is_ignored(name));
-        let is_decided = answer.question == Question::Mark
-            && ignored.any(|name| mark_name(name) == answer.column);
+        let is_decided = answer.question == Question::Mark && selects_marks(row, &answer.column);
         let statement = of_stored(answer, cell.column);
         all.push(Statement {
             is_decided,
@@ -171,6 +177,15 @@ fn add_stored<'r>(
             ..statement
         });
     }
+}
+
+/// Whether the filter takes the marks of a column, as `Status=*` and `Status=Blocked` do.
+fn selects_marks(row: &Row<'_, '_>, column: &str) -> bool {
+    let mut named = row.only.columns().filter(|name| mark_name(name) == column);
+    named.any(|name| {
+        let mut choices = row.only.choices(name);
+        choices.any(|choice| choice.takes_any_value() || is_mark(name, &choice.value))
+    })
 }
 
 pub(super) fn of_answers(answers: &Answers) -> Vec<Statement<'static>> {
@@ -183,7 +198,7 @@ fn of_stored(mut answer: Answer, column: &str) -> Statement<'_> {
     let consent = match answer.reply {
         Reply::No if question != Question::Mark => Consent::Denied,
         // Like a mark, an unclear answer is a guess, which stops marketing at most.
-        Reply::No | Reply::Unclear => Consent::Stopped,
+        Reply::No | Reply::Other | Reply::Unclear => Consent::Stopped,
         _ => Consent::Dated,
     };
     if consent == Consent::Dated {

@@ -12,7 +12,7 @@ use std::iter;
 
 use crate::invisible::is_invisible;
 
-const SEPARATORS: [char; 6] = [',', ';', '|', '،', '؛', '\n'];
+const SEPARATORS: [char; 9] = [',', ';', '|', '،', '؛', '，', '；', '、', '\n'];
 
 const GOOGLE_SEPARATOR: &str = ":::";
 

@@ -92,6 +92,13 @@ fn cell_is_named_only_if_its_reading_matters() {
         ("C=42", "42,44", "", Some(code::NUMBER_OR_TAGS)),
         ("C!=44", "42,44", "42,44", Some(code::NUMBER_OR_TAGS)),
         ("C=43", "42,44", "", None),
+        (
+            "C!=0",
+            "0.00 Dr|SAR 0.00",
+            "0.00 Dr",
+            Some(code::NUMBER_NOT_READ),
+        ),
+        ("C!=0", "none|5", "none|5", None),
         ("C=42", "42,00", "42,00", None),
         (
             "C=1.1",

@@ -4,7 +4,7 @@ use super::DateOrder;
 use super::bound::Verdict;
 use super::findings::Findings;
 use super::value::{Value, is_same_text, values_of};
-use crate::column::{Condition, items};
+use crate::column::{Condition, Operator, items};
 use crate::phone::digit;
 use crate::problem::{self, code};
 
@@ -31,6 +31,13 @@ impl<'a> Cell<'a> {
             text,
             values: values.collect(),
         }
+    }
+
+    /// Returns whether the cell may be a number in an unknown form, as `0.00 Dr` and `$ -` are.
+    fn is_odd_number(&self) -> bool {
+        let has_digit = self.text.contains(|it| digit(it).is_some());
+        let is_no_word = has_digit || !self.text.contains(char::is_alphabetic);
+        is_no_word && matches!(&self.values[..], [only] if !only.is_number())
     }
 
     /// Returns whether the cell was read as one number, but looks like tags, as `42,44` does.
@@ -99,6 +106,15 @@ impl Equality {
             Verdict::Certain(false) if cell.may_be_tags() && has_tag() => {
                 findings.warn(code::NUMBER_OR_TAGS, &|| {
                     problem::number_or_tags(text, column, &condition.value)
+                });
+            }
+            Verdict::Certain(false)
+                if condition.operator == Operator::IsNot
+                    && value.is_amount()
+                    && cell.is_odd_number() =>
+            {
+                findings.warn(code::NUMBER_NOT_READ, &|| {
+                    problem::number_not_read(text, column, &condition.value)
                 });
             }
             Verdict::Certain(true) if may_be_version(text) && may_be_version(&condition.value) => {

@@ -65,6 +65,15 @@ impl Value {
         self.compare(found, order).is_met()
     }
 
+    pub(super) const fn is_number(&self) -> bool {
+        self.number.is_some()
+    }
+
+    /// Whether a condition with this value asks for a number.
+    pub(super) const fn is_amount(&self) -> bool {
+        matches!(self.bound, Some(Bound::Number(_)))
+    }
+
     pub(super) fn is_ambiguous_number(&self) -> bool {
         self.number.is_some_and(|number| number.is_ambiguous)
     }

@@ -8,7 +8,7 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 16] = [
+const OF_ANY_BLOCK: [&str; 17] = [
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
     code::CONTACT_ZONE_UNKNOWN,
@@ -16,6 +16,7 @@ const OF_ANY_BLOCK: [&str; 16] = [
     code::DECIMAL_MARK_NEEDED,
     code::DECIMAL_MARK_ASSUMED,
     code::DATE_ORDER_UNKNOWN,
+    code::NUMBER_NOT_READ,
     code::NUMBER_OR_TAGS,
     code::NUMBER_OR_VERSION,
     code::COUNTRY_COLUMN_IGNORED,

@@ -68,7 +68,7 @@ scenario("each customer of a shop's week gets what they agreed to", async (user,
 
   await until("six messages", () => site.ledger().length >= 6);
   const got = site.ledger().map((line) => {
-    const amount = line.body?.template.components?.[0].parameters[0].text ?? "";
+    const amount = line.body?.template.components[0]?.parameters[0].text ?? "";
     return `${PHONES.indexOf(line.recipient)} ${line.template} ${amount}`.trim();
   });
   const expected = ["0 offer", "1 offer", "2 due 50", "3 due 70", "4 due 400", "5 offer"];

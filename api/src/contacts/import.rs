@@ -4,8 +4,8 @@ use zajil_actors::directory::ImportOptions;
 use zajil_contract::contacts::{ImportContacts, PreviewContactImport, SkippedColumns};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListOptions, Row};
-use zajil_model::column::DateOrder;
 use zajil_model::column::consent::{ImportTag, Meaning};
+use zajil_model::column::{DateOrder, are_same};
 use zajil_model::phone::Country;
 use zajil_model::problem;
 
@@ -176,6 +176,10 @@ fn finish(
     (counts.columns, counts.faulty_columns) = (reader.layout.kept, reader.faulty);
     counts.dropped_columns = writer.contacts.dropped_columns().to_vec();
     counts.changed_columns = changes.columns().map(Into::into).collect();
+    let place = |name: &str| counts.columns.iter().position(|kept| are_same(kept, name));
+    counts
+        .changed_columns
+        .sort_by_cached_key(|changed| place(&changed.column));
     counts.first_differing = changes.first_differing.map(|phone| phone.to_string());
     counts.answer_columns = import.reader.tally.answer_columns(&import.reader.only);
     (import.result.added, import.result.existing) = (writer.added, writer.existing);

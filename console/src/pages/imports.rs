@@ -153,10 +153,11 @@ impl ImportPage<'_> {
 
     /// One choice for each column that is or may be about consent.
     fn consent_fields(&self) -> Vec<(String, Field)> {
-        let replies = self.preview.iter().flatten();
-        let contacts = replies.filter_map(|reply| reply.data.contacts.as_ref());
-        let columns = Vec::from_iter(contacts.flat_map(|contacts| &contacts.answer_columns));
-        consent::fields(self.visit, columns)
+        let Some(Ok(Reply { data, .. })) = &self.preview else {
+            return Vec::new();
+        };
+        let columns = data.contacts.iter().flat_map(|own| &own.answer_columns);
+        consent::fields(self.visit, columns.collect(), &data.consent_columns)
     }
 
     /// The names among which an error of the list asks to choose.

@@ -11,14 +11,24 @@ use crate::visit::Visit;
 
 const FIELD: &str = "answers.";
 
-/// Returns each column with its field. They keep their order, whatever is chosen in them.
-pub(super) fn fields(visit: &Visit, mut columns: Vec<&AnswerColumn>) -> Vec<(String, Field)> {
+/// Returns each column with its field. They keep their order, whatever is chosen in them. `obeyed`
+/// has the columns that the preview has read as consent.
+pub(super) fn fields(
+    visit: &Visit,
+    mut columns: Vec<&AnswerColumn>,
+    obeyed: &[String],
+) -> Vec<(String, Field)> {
     columns.sort_by_key(|own| &own.column);
     let field = |AnswerColumn { column, values }: &AnswerColumn| {
         let text = |value: &str| Condition::new(column, Operator::Is, value).ok();
         let name = format!("{FIELD}{column}");
         let chosen = choice(visit, &name).unwrap_or_default();
-        let mut field = Field::new(name, column).option("", visit.translate("Automatic"));
+        let automatic = match (chosen, obeyed.contains(column)) {
+            ("", true) => visit.translate("Automatic: only those who agree"),
+            ("", false) => visit.translate("Automatic: all answers"),
+            _ => visit.translate("Automatic"),
+        };
+        let mut field = Field::new(name, column).option("", automatic);
         for value in values.iter().filter(|value| !value.is_empty()) {
             if let Some(condition) = text(value).filter(|own| !own.takes_any_value()) {
                 field = field.option(condition, visit.translate_with("Only “{}”", value));

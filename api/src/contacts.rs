@@ -25,7 +25,6 @@ mod block;
 mod cells;
 mod column_deletion;
 mod columns;
-mod decisions;
 mod export;
 mod group_column;
 mod groups;

@@ -202,7 +202,7 @@ impl<'a> AudienceRows<'a> {
             return Err(problem::duplicates_in_sources().into());
         }
         let mut cells = RowReader::for_batch(None, &record.text);
-        cells.tally.survey.asked = api.directory().asked_columns(record.account).await?;
+        cells.remember(api.directory().asked_columns(record.account).await?);
         Ok(Self {
             reader: api
                 .batches()

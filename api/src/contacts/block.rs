@@ -1,5 +1,7 @@
 //! Stores or previews the blocks of an import of contacts, and counts what their rows do.
 
+use std::collections::HashMap;
+
 use zajil_actors::directory::{ContactImport, ImportOptions, ImportOutcome, ImportRow, NewContact};
 use zajil_contract::contacts::ImportedContacts;
 use zajil_model::address::Address;
@@ -11,6 +13,9 @@ use super::group_column::GroupIds;
 use crate::call::Context;
 use crate::error::Answer;
 use crate::lists::import::Mode;
+
+/// Number of people whose stop marks a request remembers: about 30 MB.
+const MAX_MARKED_PEOPLE: usize = 200_000;
 
 /// A row that is taken, or that says no although it is not.
 pub(super) struct ReadRow {
@@ -33,6 +38,8 @@ pub(super) struct BlockWriter<'a> {
     /// The group of the rows that name none.
     group: Option<i64>,
     group_ids: GroupIds,
+    /// The stop marks in the rows so far, which no later row of the same person takes back.
+    marks: HashMap<Phone, Answers>,
     /// False while a node of 0.6 runs, which would not obey a stored no.
     pub(super) keeps_refusals: bool,
     pub(super) contacts: ContactImport<'a>,
@@ -63,6 +70,7 @@ impl<'a> BlockWriter<'a> {
             options,
             group,
             group_ids: GroupIds::new(mode),
+            marks: HashMap::new(),
             keeps_refusals: call.is_upgraded().await,
             contacts: call.directory().import_contacts(call.account, options),
             counts: ImportedContacts::default(),
@@ -94,6 +102,7 @@ impl<'a> BlockWriter<'a> {
             if let Some(refusals) = weighed.refusals_of(&row.person) {
                 row.answers.include(refusals);
             }
+            self.share_marks(phone, &mut row.answers);
             if !self.keeps_refusals {
                 row.answers.lift_all();
             }
@@ -123,6 +132,17 @@ impl<'a> BlockWriter<'a> {
             call.changed(format!("{} contacts", self.added), None);
         }
         Ok(())
+    }
+
+    fn share_marks(&mut self, phone: Phone, answers: &mut Answers) {
+        let person = phone.duplicate_key();
+        if let Some(earlier) = self.marks.get(&person) {
+            answers.include(earlier);
+        }
+        let marks = answers.marks();
+        if !marks.is_empty() && self.marks.len() < MAX_MARKED_PEOPLE {
+            self.marks.insert(person, marks);
+        }
     }
 
     /// Gives a contact its first group. Each further one is imported like a row of its own, after

@@ -43,6 +43,10 @@ async fn step(call: &Context, body: ColumnDeletion) -> Answer<ContactProgress> {
     if is_among(column, &STANDARD) {
         return Err(problem::contact_column_built_in(column).at("column").into());
     }
+    // A node of 0.6 would not obey the stop marks that the contacts keep of a deleted column.
+    if !call.is_upgraded().await {
+        return Err(problem::column_deletion_awaits_upgrade().into());
+    }
     // The name can vanish before the last step, so only the first step looks for it.
     if body.cursor.is_none() {
         check_exists(call, column).await?;

@@ -4,14 +4,13 @@ use zajil_actors::directory::ImportOptions;
 use zajil_contract::contacts::{ImportContacts, PreviewContactImport, SkippedColumns};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListOptions, Row};
-use zajil_model::column::consent::{ImportTag, Meaning};
+use zajil_model::column::consent::{AskedColumns, ImportTag, Meaning};
 use zajil_model::column::{DateOrder, are_same};
 use zajil_model::phone::Country;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 
 use super::block::{BlockWriter, Content, ReadRow};
 use super::cells::CellReview;
-use super::decisions;
 use super::layout::Layout;
 use super::row::ContactReader;
 use crate::accounts::country::default_country;
@@ -84,7 +83,7 @@ async fn run(
 ) -> Answer<Imported> {
     let (directory, account) = (call.directory(), call.account);
     let country = request.country.or(default_country(call).await?);
-    let mut decided = decisions::read(&request.consent, &request.only)?;
+    let mut decided = AskedColumns::decided(&request.consent.0, &request.only.0)?;
     let mut asked = directory.asked_columns(account).await?;
     asked.include(&decided);
     let reading = ListOptions {
@@ -110,7 +109,7 @@ async fn run(
         import.reader.check_only()?;
         reader.layout.check_skipped()?;
         if reader.layout.has_rows {
-            decisions::check_columns(&request.consent, &import.columns)?;
+            check_declared(&request.consent, &import.columns)?;
         }
         Box::pin(writer.write(rows)).await?;
     }
@@ -122,6 +121,16 @@ async fn run(
         directory.note_asked_columns(account, &decided).await?;
     }
     finish(call, mode, import, reader, writer, &list)
+}
+
+/// Fails if `consent` names a column that the list lacks. With a misspelt name, the import would
+/// store people who said no as if they had said nothing.
+fn check_declared(consent: &Conditions, columns: &[String]) -> Result<(), Problem> {
+    let mut declared = consent.0.iter().map(|condition| &condition.column);
+    match declared.find(|own| !columns.iter().any(|name| are_same(name, own))) {
+        Some(unknown) => Err(problem::consent_column_unknown(unknown).in_field("consent")),
+        None => Ok(()),
+    }
 }
 
 /// Returns `None` for a row that is not taken and refuses nothing.
@@ -147,11 +156,7 @@ fn read_row(
         content
     } else {
         let cells = reader.declining_cells(&import.left_out_cells);
-        // A yes to WhatsApp in such a row still keeps its no to SMS from counting.
-        answers = answers
-            .obstacle()
-            .map(|_| answers.refusals())
-            .unwrap_or_default();
+        answers = answers.of_untaken_row();
         if answers.is_empty() && cells.is_empty() {
             return None;
         }

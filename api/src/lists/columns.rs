@@ -89,7 +89,7 @@ pub(crate) struct Columns {
     pub(super) has_rows: bool,
     /// Whether one of Zajil's own exports is being imported.
     pub(super) is_export: bool,
-    /// The columns that the sender has declared. Only an import of contacts has any.
+    /// The columns that the sender has declared. A campaign's own list has none.
     pub(super) declared: AskedColumns,
     /// Placeholders with a default, for which no row has had a column so far.
     pub(super) unfilled: BTreeSet<String>,

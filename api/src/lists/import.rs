@@ -52,8 +52,7 @@ impl Import {
             last_row: None,
             stop_mark: None,
         });
-        this.reader.columns.declared.clone_from(&asked);
-        this.reader.tally.survey.asked = asked;
+        this.reader.remember(asked);
         this
     }
 

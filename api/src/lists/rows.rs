@@ -11,7 +11,7 @@ use zajil_lists::{
     CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending, quoted,
 };
 use zajil_model::address::Address;
-use zajil_model::column::consent::Wanted;
+use zajil_model::column::consent::{AskedColumns, Wanted};
 use zajil_model::column::{ConsentColumn, Filter};
 use zajil_model::phone::{Country, Phone};
 use zajil_model::problem::{self, Problem};
@@ -88,6 +88,12 @@ impl RowReader {
         reader.wording = Some(wording);
         reader.tally.wanted = Wanted::for_purpose(text.purpose());
         reader
+    }
+
+    /// Takes over what the account's imports have asked about. Call it before the first row.
+    pub(crate) fn remember(&mut self, asked: AskedColumns) {
+        self.columns.declared.clone_from(&asked);
+        self.tally.survey.asked = asked;
     }
 
     pub(crate) fn read(&mut self, row: Row) -> UploadRow {

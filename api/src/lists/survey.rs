@@ -2,7 +2,7 @@
 //! for a filter.
 
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_model::column::consent::{ANSWERS_COLUMN, AskedColumns, Meaning, Wanted};
+use zajil_model::column::consent::{ANSWERS_COLUMN, AskedColumns, Wanted};
 use zajil_model::column::{ColumnValues, Consent, ConsentColumn, Filter, ValueCounts};
 use zajil_model::template::ColumnUse;
 
@@ -17,9 +17,7 @@ pub(crate) struct Survey {
     pub(crate) counts: ValueCounts,
     pub(crate) counts_all: bool,
     /// What the account's imports have asked about. Empty for a campaign's own list.
-    pub(crate) asked: AskedColumns,
-    /// Whether an audience has had a row of an earlier batch, which may come from a list.
-    pub(super) has_rows_of_batches: bool,
+    pub(super) asked: AskedColumns,
 }
 
 #[derive(Debug)]
@@ -55,17 +53,9 @@ impl Survey {
         self.counts.add(cells.filter(|(name, _)| is_counted(name)));
     }
 
-    /// Returns whether to warn that a column may be about consent. An import asks until the sender
-    /// has decided, and a campaign does not ask again.
+    /// Returns whether to warn that a column may be about consent.
     pub(super) fn doubts(&self, column: &SurveyedColumn, wanted: Wanted) -> bool {
-        let is_settled = match self.asked.meaning(&column.name) {
-            None => false,
-            Some(Meaning::NotConsent) => true,
-            Some(Meaning::Undecided) => wanted.is_for_batch(),
-            // Only an import reads such a column as consent, and a list has passed through none.
-            Some(Meaning::Consent(_)) => !self.has_rows_of_batches,
-        };
-        !is_settled && column.is_ignored(wanted)
+        !self.asked.is_settled(&column.name, wanted) && column.is_ignored(wanted)
     }
 
     /// Returns the columns in which a row has had a text.

@@ -88,3 +88,15 @@ async fn batch_cannot_go_to_all_contacts() {
     assert_eq!(refused.status, 409, "{}", refused.text);
     assert!(refused.has_cause("all_contacts_await_upgrade"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn column_cannot_be_deleted() {
+    let tasks = Tasks::new();
+    let server = beside_absent_node(&tasks).await;
+    import(&server, "", "phone,City\n+966501110001,Abha").await;
+    let body = json!({ "column": "City" });
+
+    let refused = server.post("/contact-columns/delete", body).await;
+
+    assert!(refused.has_cause("column_deletion_awaits_upgrade"));
+}

@@ -13,6 +13,7 @@ use crate::suppression::OptOutScope;
 mod answer;
 mod answers;
 mod asked;
+mod declared;
 mod judgement;
 mod question;
 mod row;
@@ -48,11 +49,12 @@ pub enum Medium {
 }
 
 impl Medium {
-    fn of(name: &str) -> Option<Self> {
+    /// `name` is a key. `is_wa` tells whether it begins with the abbreviation of WhatsApp.
+    fn of(name: &str, is_wa: bool) -> Option<Self> {
         let is_sms = SMS.occurs_in(name);
         if is_sms && !name.contains("whatsapp") {
             Some(Self::Sms)
-        } else if WHATSAPP.occurs_in(name) || name.starts_with("wa") {
+        } else if is_wa || WHATSAPP.occurs_in(name) {
             Some(Self::WhatsApp)
         } else {
             EMAIL.occurs_in(name).then_some(Self::Email)
@@ -127,16 +129,18 @@ impl ConsentColumn {
         Some(Self {
             kind,
             is_for_marketing: kind == Kind::Stop || MARKETING.occurs_in(&name),
-            medium: Medium::of(&name),
+            // No other word of a known name begins with these letters.
+            medium: Medium::of(&name, name.starts_with("wa")),
         })
     }
 
     /// Returns a column whose name says nothing about consent, so that only its cells can.
     pub fn unknown(name: &str) -> Self {
+        let first_word = name.split([' ', '_', '-', ':']).next().unwrap_or_default();
         Self {
             kind: Kind::Other,
             is_for_marketing: true,
-            medium: Medium::of(&key(name)),
+            medium: Medium::of(&key(name), first_word.eq_ignore_ascii_case("wa")),
         }
     }
 

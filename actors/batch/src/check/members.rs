@@ -20,7 +20,8 @@ pub(super) struct MemberRules<'a> {
     header: ContactHeader,
     wording: Wording,
     filter: Filter,
-    consent: FxHashMap<String, ConsentColumn>,
+    /// Each column that can be about consent, with the values that are declared to mean yes.
+    consent: FxHashMap<String, (ConsentColumn, Vec<String>)>,
     opt_outs: Arc<SuppressionSet>,
 }
 
@@ -32,6 +33,13 @@ impl Check {
             .batches
             .contact_header(account, &text.variables)
             .await?;
+        let asked = self
+            .batches
+            .0
+            .ports
+            .directory
+            .asked_columns(account)
+            .await?;
         let (wording, mut filter) = (Wording::parse(text), text.filter());
         let names = Vec::from_iter(header.names.iter().map(String::as_str));
         filter.note_columns(&names);
@@ -41,7 +49,10 @@ impl Check {
         let shown = Vec::from_iter(uses.map(|(place, _)| names[place]));
         let consent = names.iter().chain([&ANSWERS_COLUMN]).filter_map(|name| {
             let column = ConsentColumn::in_list(name, false, shown.contains(name))?;
-            Some(((*name).to_owned(), column))
+            Some((
+                (*name).to_owned(),
+                (column, asked.declared_yes(name).to_vec()),
+            ))
         });
         Ok(MemberRules {
             record: &self.record,
@@ -105,7 +116,13 @@ impl MemberRules<'_> {
 
     pub(super) fn standing_of(&self, cells: &[(&str, &str)]) -> Standing {
         let cells = cells.iter().copied();
-        let cell = |(name, text)| Cell::plain(name, text, self.consent.get::<str>(name).copied());
+        let cell = |(name, text)| match self.consent.get::<str>(name) {
+            Some((kind, declared_yes)) => Cell {
+                declared_yes,
+                ..Cell::plain(name, text, Some(*kind))
+            },
+            None => Cell::plain(name, text, None),
+        };
         let cells = Vec::from_iter(cells.map(cell));
         let wanted = Wanted::for_purpose(self.record.text.purpose());
         match judge(&Row::new(&cells, &self.filter, true), wanted).verdict {

@@ -3,7 +3,6 @@
 use zajil_actors::batch::UploadRow;
 use zajil_actors::directory::Contact;
 use zajil_lists::RowContent;
-use zajil_model::batch::audience::SourceKind;
 
 use super::{RowReader, cells};
 
@@ -37,7 +36,6 @@ impl RowReader {
         };
         self.columns
             .adopt(&content, self.wording.as_ref(), &mut self.only);
-        self.tally.survey.has_rows_of_batches |= copy.source.copied_from != Some(SourceKind::Group);
         if let Some(problem) = self.judge(&content, Some(&row.recipient), &mut copy.source) {
             (content.recipient, content.client_ref) =
                 (row.recipient.to_string(), row.client_ref.take());

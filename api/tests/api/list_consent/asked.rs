@@ -114,7 +114,6 @@ async fn declared_column_is_a_question_of_its_own() {
     say(&server, 3, "News=Not interested").await;
     say(&server, 4, "News=Later").await;
     say(&server, 4, "News=yes").await;
-    say(&server, 4, "News=").await;
 
     assert_eq!(club_reached(&server, "marketing").await, [4]);
 }
@@ -131,4 +130,22 @@ async fn declared_column_is_not_changed_by_hand() {
         set("no").await.field_causes(),
         ["columns: contact_column_is_consent"]
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn declaration_also_covers_the_contacts_that_came_before_it() {
+    let server = with_club(0).await;
+    let list = form("Want deals?", &["Yes", "", "Never", "No"]);
+    import(&server, "", &list).await;
+    say(&server, 5, "Want deals?=No").await;
+    say(&server, 6, "City=Abha").await;
+    say(&server, 7, "Allow broadcast=no").await;
+
+    import(&server, "consent=Want+deals%3DYes", &list).await;
+    say(&server, 7, "Want deals?=Yes").await;
+
+    assert_eq!(club_reached(&server, "marketing").await, [1, 6]);
+    server.delete(&format!("/suppressions/{}", number(4))).await;
+    import(&server, "", &server.get("/contacts/export").await.text).await;
+    assert_eq!(club_reached(&server, "marketing").await, [1, 4, 6]);
 }

@@ -385,3 +385,30 @@ async fn follow_up_obeys_what_its_contacts_have_said_since() {
     take(&server, third, rows_of(second, "delivered")).await;
     assert_eq!(reached(&server, third).await, [5, 6]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn mark_holds_against_a_later_row_and_an_emptied_label() {
+    let server = with_club(0).await;
+    let [one, two, three] = [1, 2, 3].map(number);
+    let list = format!("phone,Tags,label\n{one},STOP,\n{one},VIP,\n{two},,Blocked\n{three},VIP,");
+    import(&server, "", &list).await;
+
+    let path = contact_path(&server, 2).await;
+    server.call("PATCH", &path, json!({ "label": null })).await;
+
+    assert_eq!(club_reached(&server, "marketing").await, [3]);
+    say(&server, 1, "Tags=VIP").await;
+    assert_eq!(club_reached(&server, "marketing").await, [1, 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn ending_another_opt_out_keeps_a_no_to_sms() {
+    let server = with_club(2).await;
+    say(&server, 1, "Accepts SMS Marketing=no").await;
+    let entry = json!({ "phone_number": number(1) });
+    server.post("/suppressions", entry).await;
+
+    remove_opt_out(&server, 1).await;
+
+    assert_eq!(gets(&server, 1).await, ServiceWithoutOptOut);
+}

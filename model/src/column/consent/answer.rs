@@ -19,7 +19,7 @@ crate::listed_enum! {
         EarlierYes => "earlier yes",
         Yes => "yes",
         Unclear => "unclear",
-        /// Neither a no nor the yes that the sender has named, as `Not interested` is.
+        /// Neither a no nor the yes that the sender has named, such as `Not interested` or nothing.
         Other => "other",
         No => "no",
     }

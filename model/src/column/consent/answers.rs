@@ -50,11 +50,6 @@ impl Answers {
         self.iter().any(|answer| answer.reply == reply)
     }
 
-    /// Whether an answer is a no, a mark or unclear.
-    pub fn has_obstacle(&self) -> bool {
-        self.iter().any(Answer::is_obstacle)
-    }
-
     /// Returns the answers that are a no or a mark.
     #[must_use]
     pub fn refusals(&self) -> Self {
@@ -65,6 +60,34 @@ impl Answers {
     #[must_use]
     pub fn opt_outs(&self) -> Self {
         self.only(&|answer| answer.reply == Reply::No && answer.question.opts_out())
+    }
+
+    /// Returns what counts of a row that an import does not take: only a no that is not overridden.
+    #[must_use]
+    pub fn of_untaken_row(&self) -> Self {
+        self.obstacle().map(|_| self.refusals()).unwrap_or_default()
+    }
+
+    /// Returns the stop marks.
+    #[must_use]
+    pub fn marks(&self) -> Self {
+        self.only(&|answer| answer.question == Question::Mark && answer.reply == Reply::No)
+    }
+
+    /// Keeps the marks of an imported `row` that the contact's `cells` do not have. Such a mark comes
+    /// from a column that is not stored, or from another row of the same person.
+    pub fn keep_unstored_marks(
+        &mut self,
+        row: &Self,
+        cells: &mut dyn Iterator<Item = (&str, &str)>,
+    ) {
+        let mut marks = row.marks();
+        if !marks.is_empty() {
+            for (name, _) in cells.filter(|(name, text)| is_mark(name, text)) {
+                marks.forget_mark(name);
+            }
+            self.include(&marks);
+        }
     }
 
     /// Returns the answers that are not guessed from a status or a tag.

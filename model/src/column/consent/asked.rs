@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::column::{Columns, are_same};
+use super::declared::read_declared;
+use super::{Cell, Consent, ConsentColumn, Wanted, is_consent};
+use crate::column::{Columns, Condition, Operator, are_same};
+use crate::problem::{self, Problem};
 
 /// The columns that contacts can have, and as many again that imports have left out.
 const MAX_ASKED: usize = 2 * Columns::MAX_NAMES;
@@ -22,12 +25,52 @@ pub enum Meaning {
 pub struct AskedColumns(Vec<(String, Meaning)>);
 
 impl AskedColumns {
-    pub const fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    /// Returns what the parameters `consent` and `only` of an import decide for later imports.
+    ///
+    /// # Errors
+    /// A condition of `consent` does not name a yes.
+    pub fn decided(consent: &[Condition], only: &[Condition]) -> Result<Self, Problem> {
+        let mut decided = Self::default();
+        // A column such as `Opt-in` is ignored only by the import that says so.
+        let ignored = only.iter().filter(|own| own.takes_any_value());
+        for condition in ignored.filter(|own| !is_consent(&own.column)) {
+            decided.note(&condition.column, Meaning::NotConsent);
+        }
+        for condition @ Condition { column, value, .. } in consent {
+            let is_long = |text: &String| text.chars().count() > Columns::MAX_NAME;
+            let names_value = condition.operator == Operator::Is && !condition.takes_any_value();
+            if !names_value || is_long(column) || is_long(value) {
+                return Err(problem::consent_needs_value(Columns::MAX_NAME).in_field("consent"));
+            }
+            let mut values = decided.declared_yes(column).to_vec();
+            values.push(value.clone());
+            decided.note(column, Meaning::Consent(values));
+        }
+        Ok(decided)
     }
 
-    pub fn meaning(&self, column: &str) -> Option<&Meaning> {
-        self.place(column).map(|place| &self.0[place].1)
+    /// Whether a column needs no warning that it may be about consent. An import asks until the
+    /// sender has decided, and a campaign does not ask again.
+    pub fn is_settled(&self, column: &str, wanted: Wanted) -> bool {
+        self.meaning(column)
+            .is_some_and(|meaning| *meaning != Meaning::Undecided || wanted.is_for_batch())
+    }
+
+    /// Removes a contact's cells in declared columns, unless they say yes.
+    pub fn remove_refusals(&self, columns: &mut Columns) {
+        let refuses = |(name, text): &(&str, &str)| {
+            let cell = Cell {
+                declared_yes: self.declared_yes(name),
+                ..Cell::plain(name, text, None)
+            };
+            let consent = read_declared(ConsentColumn::unknown(name), &cell);
+            consent.is_some_and(|consent| consent != Consent::Given)
+        };
+        *columns = columns.iter().filter(|cell| !refuses(cell)).collect();
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Returns the values that mean yes, or none unless the column is declared to be one of consent.
@@ -57,6 +100,10 @@ impl AskedColumns {
         for (column, meaning) in &newer.0 {
             self.note(column, meaning.clone());
         }
+    }
+
+    fn meaning(&self, column: &str) -> Option<&Meaning> {
+        self.place(column).map(|place| &self.0[place].1)
     }
 
     fn place(&self, column: &str) -> Option<usize> {

@@ -2,12 +2,12 @@
 
 use super::answer::mark_name;
 use super::answers::is_mark;
+use super::declared::{declared_answer, of_stored_cell, read_declared};
 use super::{
     Answer, Answers, Cell, Consent, ConsentColumn, Kind, Medium, Question, Reply, Row, Wanted,
     is_date_of_consent, names_offers, says_no, says_yes,
 };
-use crate::column::filter::value::is_same_text;
-use crate::column::{is_question, items};
+use crate::column::is_question;
 use crate::suppression::OptOutScope;
 
 /// What one cell says, or one of the answers that a contact has stored.
@@ -66,7 +66,7 @@ fn of_cell<'r>(
     let answers_clearly = is_declared || matches!(column.kind, Kind::OptIn | Kind::Status);
     let reply = match consent {
         Consent::Denied | Consent::Stopped => Some(Reply::No),
-        Consent::Unclear if is_declared && !cell.text.is_empty() => Some(Reply::Other),
+        Consent::Unclear if is_declared => Some(Reply::Other),
         Consent::Unclear => Some(Reply::Unclear),
         Consent::Dated => Some(Reply::EarlierYes),
         Consent::Given if answers_clearly => Some(Reply::Yes),
@@ -74,12 +74,7 @@ fn of_cell<'r>(
     };
     let answer = |reply| match consent {
         Consent::Stopped => Answer::mark(cell.column, reply),
-        _ if is_declared
-            && column.medium.is_none()
-            && matches!(column.kind, Kind::Other | Kind::Stop) =>
-        {
-            Answer::in_column(Question::Declared, cell.column, reply)
-        }
+        _ if is_declared => declared_answer(column, cell.column, reply),
         _ => Answer::new(Question::of(column), reply),
     };
     Some(Statement {
@@ -109,10 +104,14 @@ fn read(
     let (name, text) = (cell.column, cell.text);
     // A cell of an export is what a contact had stored, and no new answer.
     let is_stored = row.is_export && wanted == Wanted::Contacts && !column.is_certain();
-    match read_declared(column, cell) {
-        Some(Consent::Given) if is_stored => return Some((Consent::Dated, true)),
-        Some(consent) => return Some((consent, true)),
-        None => {}
+    if let Some(consent) = read_declared(column, cell) {
+        let is_stored = is_stored || wanted.is_for_batch();
+        let consent = if is_stored {
+            of_stored_cell(consent, column, cell, row, wanted)?
+        } else {
+            consent
+        };
+        return Some((consent, true));
     }
     // An import stores a no for all campaigns, so a question such as `Member?` is not enough.
     if wanted == Wanted::Contacts && row.only.is_declined(name, "no") && names_offers(name) {
@@ -130,31 +129,6 @@ fn read(
         consent => consent?,
     };
     Some((consent, false))
-}
-
-/// Returns `None` if the sender has not named the column's yes, or if the cell is read as without that.
-fn read_declared(column: ConsentColumn, cell: &Cell<'_>) -> Option<Consent> {
-    let (first, text) = (cell.declared_yes.first()?, cell.text);
-    let is_yes = |text: &str| cell.declared_yes.iter().any(|yes| is_same_text(yes, text));
-    if is_yes(text) {
-        // An empty cell lifts nothing.
-        return Some(if text.is_empty() {
-            Consent::Dated
-        } else {
-            Consent::Given
-        });
-    }
-    if column.is_certain() || column.refusal(text).is_some() {
-        return None;
-    }
-    // Under `Stop offers?`, it is the no that agrees.
-    let is_reversed = first.is_empty() || says_no(first);
-    Some(match (says_yes(text), says_no(text)) {
-        (false, false) if items(text).any(|tag| is_yes(&tag)) => Consent::Given,
-        (false, false) => Consent::Unclear,
-        (begins_with_yes, _) if begins_with_yes != is_reversed => Consent::Given,
-        _ => Consent::Denied,
-    })
 }
 
 fn add_stored<'r>(
@@ -208,7 +182,9 @@ fn of_stored(mut answer: Answer, column: &str) -> Statement<'_> {
         column,
         text: "",
         consent,
-        medium: question.medium().or_else(|| Medium::of(&answer.column)),
+        medium: question
+            .medium()
+            .or_else(|| Medium::of(&answer.column, false)),
         is_for_marketing: question.is_for_marketing(),
         is_decided: false,
         is_stored: true,

@@ -7,7 +7,7 @@ use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::columns::NAMES;
+use super::columns::{LABEL, NAMES};
 use super::write::Edit;
 use crate::directory::{Contact, Directory, DirectoryError};
 
@@ -29,10 +29,15 @@ impl Contact {
 
     /// A label is judged like a column.
     pub(super) fn set_label(&mut self, label: Option<&str>) {
-        self.label = label.map(str::to_owned);
-        if label.is_some() && self.answers.has_marks() {
-            self.answers.forget_mark(super::columns::LABEL);
+        match (label, self.label.take()) {
+            (Some(_), _) if self.answers.has_marks() => self.answers.forget_mark(LABEL),
+            (None, Some(emptied)) => {
+                let mut cell = std::iter::once((LABEL, emptied.as_str()));
+                self.answers = self.answers.with_marks_of(&mut cell);
+            }
+            _ => {}
         }
+        self.label = label.map(str::to_owned);
     }
 }
 
@@ -56,7 +61,8 @@ impl Directory {
             .await
     }
 
-    /// Removes every stored no from the contacts of a person.
+    /// Removes every stored no from the contacts of a person, if one of them is an opt-out. A no to SMS
+    /// goes too, because it would otherwise take the place of the lifted no.
     #[boxed]
     pub async fn lift_answers(
         &self,
@@ -64,13 +70,15 @@ impl Directory {
         person: &[Address],
     ) -> Result<(), DirectoryError> {
         let contacts = self.contacts_of(account, person).await?.into_iter();
-        let refusing = contacts.filter(|contact| contact.answers.has_obstacle());
+        let refusing = contacts.filter(|contact| !contact.answers.opt_outs().is_empty());
+        let asked = self.asked_columns(account).await?;
         let lift = |mut contact: Contact| {
             let before = contact.answers.clone();
             contact.answers.lift_all();
             contact
                 .answers
                 .remove_lifted_cells(&before, &mut contact.columns);
+            asked.remove_refusals(&mut contact.columns);
             Ok(Some(contact))
         };
         let ids = refusing.map(|contact| contact.id).collect();

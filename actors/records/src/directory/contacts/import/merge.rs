@@ -33,6 +33,9 @@ impl ImportOptions {
         }
         let left_out = contact.columns.merge(&row.columns);
         let has_kept_mark = contact.follow_columns(&before, &row.columns);
+        let mut kept = std::mem::take(&mut contact.answers);
+        kept.keep_unstored_marks(&imported.answers, &mut contact.cells());
+        contact.answers = kept;
         contact
             .answers
             .remove_lifted_cells(&answers, &mut contact.columns);

@@ -1821,7 +1821,8 @@ export interface ContactAnswer {
     /**
      * `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
      * `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
-     * `unrecorded` is a no that version 0.6 has imported. `column:NAME` is a stop mark, such as
+     * `question:NAME` is a column that an import has declared. `unrecorded` is a no that version 0.6
+     * has imported. `column:NAME` is a stop mark, such as
      * `Blocked`, that holds until the column gets another text.
      */
     question: string;

@@ -129,7 +129,11 @@ class Transport(api.ApiClient):
             path,
             query_params=[it for it in query.items() if it[1] is not None],
             header_params={"Content-Type": content_type},
-            collection_formats={"only": "multi", "skip_columns": "multi", "consent": "multi"},
+            collection_formats={
+                "only": "multi",
+                "skip_columns": "multi",
+                "consent": "multi",
+            },
             auth_settings=["api_key"],
         )
         response = self.call_api(method, url, headers, upload)

@@ -185,7 +185,9 @@ async function enterFilter(user) {
   await user.fill({ "filter.0.column": "City" });
   for (const city of new Set(CITIES)) {
     const people = CUSTOMERS.filter((it) => it.city === city);
-    await shows(user, `#filter [data-key="${city}"] small`, [people.length]);
+    // The choices are the tags of the cells, as the filter reads them.
+    for (const tag of city.split(", "))
+      await shows(user, `#filter [data-key="${tag}"] small`, [people.length]);
   }
   for (const city of CHOSEN) await user.press(`css=#filter [value="${city}"]`);
   await user.fill({

@@ -6,7 +6,7 @@ use super::{
 use crate::column::filter::value::is_same_text;
 use crate::column::items;
 
-/// Returns `None` if the sender has not named the column's yes, or if the cell is read as without that.
+/// Returns `None` if the column is not declared, or if its name or a stop mark decides the cell.
 pub(super) fn read_declared(column: ConsentColumn, cell: &Cell<'_>) -> Option<Consent> {
     let (first, text) = (cell.declared_yes.first()?, cell.text);
     let is_yes = |text: &str| cell.declared_yes.iter().any(|yes| is_same_text(yes, text));

@@ -40,12 +40,12 @@ pub(super) fn fields(
     columns.into_iter().filter_map(field).collect()
 }
 
-/// The parameter `consent`.
+/// Returns the choices that name the yes of a column, for the parameter `consent`.
 pub(super) fn declared(visit: &Visit) -> Vec<&str> {
     chosen(visit, false)
 }
 
-/// The parameter `only`.
+/// Returns the choices that say a column is not about consent, for the parameter `only`.
 pub(super) fn ignored(visit: &Visit) -> Vec<&str> {
     chosen(visit, true)
 }

@@ -1,4 +1,4 @@
-//! What a person has answered about consent: in one row, or in all imports together.
+//! A person's answers about consent, from one row or from all imports together.
 //!
 //! A contact keeps its answers apart from its columns, so no change of a column lifts a no. The
 //! opt-out of an import has them as its reason, so they also outlive the contact.

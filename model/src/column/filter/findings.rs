@@ -1,4 +1,4 @@
-//! What the sender should know about the cells of a column that a filter has judged.
+//! Collects the warnings about the cells of a column that a filter has judged.
 
 use super::bound::Verdict;
 use crate::problem::{self, Problem, code};

@@ -15,7 +15,8 @@ use tower::Service;
 use tracing::Level;
 use zajil_actors::directory::{ApiKey, AuthError, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
-use zajil_contract::route::{Access, DASHBOARD, GRAPH, INTEGRATION};
+use zajil_contract::route::{Access, DASHBOARD, GRAPH, INTEGRATION, INTERACTIVE};
+use zajil_model::batch::Requester;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem;
 
@@ -58,6 +59,7 @@ pub(crate) struct Caller {
     pub(crate) account: AccountId,
     pub(crate) identity: Identity,
     pub(crate) address: IpAddr,
+    pub(crate) requester: Requester,
     /// `None` unless the route has an audit action.
     entry: Mutex<Option<Box<trail::Entry>>>,
 }
@@ -83,6 +85,7 @@ impl Caller {
             account,
             identity,
             address,
+            requester: Requester::Person,
             entry: Mutex::new(None),
         }
     }
@@ -237,7 +240,10 @@ async fn authenticate_key(
         // The node is overloaded, so refuse the request without parsing its body.
         return with_quota_headers(ApiError::from(error).into_response(), &quota);
     }
-    let caller = Caller::new(state, key.account, Identity::Key(key, quota), address);
+    let mut caller = Caller::new(state, key.account, Identity::Key(key, quota), address);
+    if !request.headers().contains_key(INTERACTIVE) {
+        caller.requester = Requester::Program;
+    }
     with_quota_headers(call_as(caller, request, router).await, &quota)
 }
 

@@ -21,6 +21,7 @@ pub mod audience;
 pub mod auto_pause;
 pub mod check;
 pub mod cohort;
+mod deleted_groups;
 mod distribution;
 mod forecast;
 pub mod freshness;
@@ -32,11 +33,14 @@ mod restored;
 pub mod retry;
 pub mod review;
 mod rules;
+mod start_time;
 
+pub use deleted_groups::DeletedGroups;
 pub use distribution::pick_instance;
 pub use forecast::{Forecast, RemainingPart, forecast};
 pub use prominence::Prominence;
 pub use rules::BatchRules;
+pub use start_time::Requester;
 
 /// Age at which an unfinished batch is cancelled. A batch may start up to 30 days after its
 /// creation, and its messages live for up to 7 more days.
@@ -51,10 +55,6 @@ pub const MAX_INSTANCES: usize = 100;
 
 /// Highest row that can be tested. Rows have no index, so all before it are read.
 pub const MAX_TEST_ROW: u32 = 9_999;
-
-/// Time by which a new `start_at` may have passed: more than a slow upload or a late clock explain,
-/// and less than a wrong time zone.
-pub const START_TOLERANCE: Duration = Duration::from_secs(15 * 60);
 
 crate::listed_enum! {
     /// What to do with a recipient that occurs twice.

@@ -200,6 +200,7 @@ impl BatchActor {
         let effect = match job {
             BatchJob::Restore(step, _) => step.apply(record, now),
             BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
+            BatchJob::ReleaseGroup(group, _) => record.release_group(*group)?,
             BatchJob::Template(review, _) => review.apply(record, progress, now)?,
             BatchJob::Checked(checked) => record.on_checked(*checked, now)?,
             BatchJob::CheckAgain(seen) => record.life.check_again(*seen),
@@ -228,6 +229,7 @@ impl BatchActor {
             }
             BatchJob::Pause(_) | BatchJob::RetryNotify => CommandEffect::Unchanged,
         };
+        record.check_groups_after(job, was)?;
         if record.life.state != BatchState::Paused {
             record.pause_cause = None;
         }

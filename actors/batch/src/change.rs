@@ -12,7 +12,7 @@ use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
-use super::create::{check_end, check_not_past};
+use super::create::check_end;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
 
@@ -167,7 +167,6 @@ fn check_new_start(
     if record.life.state != BatchState::Draft {
         return Err(problem::batch_started().at("start_at").into());
     }
-    check_not_past(at, now)?;
     let Some(at) = at else { return Ok(()) };
     // The batch is cancelled at a fixed age, so the limit counts from its creation.
     check_due("start_at", at, record.ttl_seconds, record.life.created_at)?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
 use zajil_model::batch::audience::{Audience, Inherited};
-use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
+use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, DeletedGroups, MAX_INSTANCES};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
 use zajil_model::problem;
@@ -51,19 +51,7 @@ pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
     if let Some(at) = new.start_at {
         check_due("start_at", at, new.ttl_or_default(), now)?;
     }
-    check_not_past(new.start_at, now)?;
     check_end(new.rules.end_at, new.start_at, now)
-}
-
-/// Refuses a start that would send at once, although a time was meant.
-pub(super) fn check_not_past(
-    start_at: Option<Timestamp>,
-    now: Timestamp,
-) -> Result<(), BatchError> {
-    if start_at.is_some_and(|at| at + START_TOLERANCE < now) {
-        return Err(problem::start_passed().in_field("start_at").into());
-    }
-    Ok(())
 }
 
 pub(super) fn check_end(
@@ -119,6 +107,7 @@ impl NewBatch {
             audience: Audience::default(),
             replacement: None,
             exclude: self.exclude,
+            deleted_groups: DeletedGroups::default(),
         }
     }
 }

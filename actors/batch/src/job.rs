@@ -24,6 +24,8 @@ pub(super) enum BatchJob {
     MarkCopy(Box<MarkCopy>, BatchReply),
     Restore(RestoreStep, BatchReply),
     Replace(ReplaceStep, BatchReply),
+    /// This group of contacts is about to be deleted.
+    ReleaseGroup(i64, BatchReply),
     /// The templates of the instances were read, for a request or by the actor itself.
     Template(TemplateReview, Option<BatchReply>),
     /// A check of the audience has ended.
@@ -48,6 +50,7 @@ impl BatchJob {
             (
                 Self::Command(.., reply)
                 | Self::Replace(_, reply)
+                | Self::ReleaseGroup(_, reply)
                 | Self::Change(_, reply)
                 | Self::Restore(_, reply)
                 | Self::Template(_, Some(reply))
@@ -63,7 +66,7 @@ impl BatchJob {
     pub(super) const fn notifies_instances(&self) -> bool {
         !matches!(
             self,
-            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..)
+            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..)
         )
     }
 }

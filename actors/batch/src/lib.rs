@@ -44,6 +44,7 @@ mod earlier;
 mod figures;
 mod forecast;
 pub mod get;
+pub mod group_deletion;
 pub mod incomplete;
 mod job;
 mod kind;

@@ -85,21 +85,6 @@ impl Batches {
         Ok(records)
     }
 
-    /// Returns a batch whose recipients still depend on the members of a group.
-    #[boxed]
-    pub async fn using_group(
-        &self,
-        account: AccountId,
-        group: i64,
-    ) -> Result<Option<BatchId>, StoreError> {
-        let uses = |record: &BatchRecord| {
-            let named = [record.checked_audience(), record.checked_exclusions()];
-            record.may_read_audience() && named.iter().any(|people| people.groups.contains(&group))
-        };
-        let records = self.unfinished(account).await?;
-        Ok(records.into_iter().find(uses).map(|record| record.id))
-    }
-
     /// Returns a batch whose recipients still depend on a column of contacts, through a filter.
     #[boxed]
     pub async fn using_column(

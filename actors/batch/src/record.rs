@@ -12,7 +12,7 @@ use zajil_model::batch::cohort::UsedLanguages;
 use zajil_model::batch::languages::Languages;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::review::Review;
-use zajil_model::batch::{Batch, BatchRules, BatchState};
+use zajil_model::batch::{Batch, BatchRules, BatchState, DeletedGroups};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::column::{Condition, DateOrder, Filter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
@@ -214,6 +214,9 @@ pub struct BatchRecord {
     /// People whose rows every upload and every check skips. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,
+    /// Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "DeletedGroups::is_empty")]
+    pub deleted_groups: DeletedGroups,
     /// The audience whose copy has begun and not ended; an empty one in a retry. Stored from format 4
     /// on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -241,6 +244,7 @@ impl BatchRecord {
     pub fn has_refused_start(&self) -> bool {
         self.life.state == BatchState::Draft
             && self.replacement.is_none()
+            && self.deleted_groups.is_empty()
             && self.why_not_started().is_some()
     }
 

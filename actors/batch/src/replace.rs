@@ -17,7 +17,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
-use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect};
+use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect, DeletedGroups};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
@@ -46,6 +46,7 @@ pub struct Revision {
     pub text: BatchText,
     pub audience: Audience,
     pub exclude: Audience,
+    pub deleted_groups: DeletedGroups,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -95,6 +96,7 @@ impl Batches {
             text: revision.text,
             audience: revision.audience,
             exclude: revision.exclude,
+            deleted_groups: revision.deleted_groups,
             inherited: Inherited::default(),
             start_at: None,
             // The file of the batch is kept for a time that counts from the first creation.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use zajil_model::batch::attempts::MAX_ATTEMPTS;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf};
-use zajil_model::batch::{Batch, BatchCommand};
+use zajil_model::batch::{Batch, BatchCommand, DeletedGroups};
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -19,7 +19,6 @@ use zajil_tasks::boxed;
 
 use super::attempts::RELATIVES;
 use super::copy::{CopiedRow, CopyRows};
-use super::create::check_not_past;
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
 
@@ -54,7 +53,6 @@ impl Batches {
         let retry_of = check(plan, now)?;
         let mut rules = source.rules.clone();
         rules.end_at = plan.end_at;
-        check_not_past(start_at, now)?;
         let mut record = BatchRecord {
             rules,
             id: ports.ids.allocate().await?,
@@ -67,6 +65,7 @@ impl Batches {
             life: Batch::draft(now),
             pause_cause: None,
             retry_of: Some(retry_of),
+            deleted_groups: DeletedGroups::default(),
             ..source.clone()
         };
         record.set_refused_start(None);

@@ -28,6 +28,7 @@ impl BatchRecord {
             .filter(|_| self.has_missed_start());
         self.check_not_replaced()
             .err()
+            .or_else(|| self.why_group_stops())
             .or(missed.map(Problem::from))
             .or(edited)
             .or(refused)

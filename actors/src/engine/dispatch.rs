@@ -107,6 +107,7 @@ requests! {
     callbacks::standby::HoldReplies,
     batch::review::ReviewTemplate,
     batch::check::CheckAgain,
+    batch::group_deletion::ReleaseGroup,
     instance::commands::obstacle::GetObstacle,
 }
 

@@ -3,7 +3,7 @@
 //! The router, the checks of permissions and roles, the OpenAPI documents and the calls of the
 //! typed client all follow from this one declaration. [`routes!`] has its syntax.
 
-use http::Method;
+use http::{HeaderName, Method};
 use serde::de::DeserializeOwned;
 use zajil_model::access::{Permission, Role};
 
@@ -26,6 +26,10 @@ pub use parameters::{FromPath, FromQuery, PathId};
 
 /// Start of the paths of the Integration API.
 pub const INTEGRATION: &str = "/integration/v1";
+
+/// A header with which the command line says that a person has typed a request that has an API key.
+/// The request then gets the checks against slips that the console has.
+pub const INTERACTIVE: HeaderName = HeaderName::from_static("x-interactive");
 
 /// Start of the paths of the Dashboard API.
 pub const DASHBOARD: &str = "/api/v1/dashboard";

@@ -119,9 +119,7 @@ pub(super) async fn complete_batch(
         report.add_ignored("purpose");
     }
     let mut warnings = report.into_warnings()?;
-    if body.start_at.is_some_and(|at| at < caller.now()) {
-        warnings.push(problem::starts_at_once());
-    }
+    warnings.extend(caller.requester.check_start(body.start_at, caller.now())?);
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
         let lookup = SourceLookup {

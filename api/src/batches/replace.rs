@@ -85,7 +85,9 @@ async fn revise(
 ) -> Answer<(Revision, People)> {
     let mut people = People::Same;
     let (mut audience, mut exclude) = (old.audience.clone(), old.exclude.clone());
+    let mut deleted_groups = old.deleted_groups;
     if let Some(named) = body.exclude.0.take() {
+        deleted_groups.of_exclusion = None;
         people = People::SameLists;
         exclude = match named {
             Some(named) => find_sources(call, old, named, "exclude.").await?,
@@ -93,6 +95,7 @@ async fn revise(
         };
     }
     if let Some(named) = body.audience.0.take().flatten() {
+        deleted_groups.of_audience = None;
         people = People::NewAudience;
         audience = find_sources(call, old, named, "audience.").await?;
     }
@@ -129,6 +132,7 @@ async fn revise(
         text,
         audience,
         exclude,
+        deleted_groups,
     };
     Ok((revision, people))
 }

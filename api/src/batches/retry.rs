@@ -21,11 +21,14 @@ pub(super) async fn retry_batch(call: &Call<RetryBatch>) -> Answer<Reply<BatchDe
     call.run_once(async {
         let plan = Box::pin(plan(call, call.id, call.body_and_report()?)).await?;
         let batches = call.batches();
+        let new_start = plan.start_at.filter(|_| plan.interrupted.is_none());
+        let starts_at_once = call.requester.check_start(new_start, call.now())?;
         let retry = Box::pin(batches.begin_retry(&plan))
             .await
             .map_err(|error| call.doubting(error))?;
         call.changed(retry.id, Some(call.id.to_string()));
         let view = Box::pin(batches.fill_retry(&plan, &retry)).await?;
+        call.warn(starts_at_once);
         call.warn(warnings(call, &plan, call.id));
         Ok(show_batch_detail(call, &view, Vec::new()).await)
     })

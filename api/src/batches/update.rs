@@ -29,6 +29,8 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
         rules: rules.applied_to(old.rules, &mut report),
     };
     call.validate(report)?;
+    let new_start = settings.start_at.filter(|at| Some(*at) != old.start_at);
+    let starts_at_once = call.requester.check_start(new_start, call.now())?;
     if let Some(max_people) = body.max_people {
         settings.rules.max_people = max_people.map(|max| max.0);
     }
@@ -40,6 +42,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
         .change(&record, settings)
         .await
         .map_err(|error| call.doubting(error))?;
+    call.warn(starts_at_once);
     call.warn(warnings::late(&view, call.now()));
     call.warn(warnings::used_daily_limit(call, &view.record, None).await);
     call.warn(clocks::of_batch(call, &view).await);

@@ -57,11 +57,13 @@ pub(super) async fn delete_contact_group(call: &Call<DeleteContactGroup>) -> Ans
     if !named.iter().any(|group| group.id == id) {
         return Err(directory::DirectoryError::NotFound("group").into());
     }
-    if let Some(batch) = call.batches().using_group(account, id).await? {
-        return Err(problem::group_in_use(batch).into());
-    }
-    if call.query.clear == Some(true) {
+    let clears = call.query.clear == Some(true);
+    if clears {
         call.rows().disk_pressure().require_none()?;
+    }
+    let (batches, is_upgraded) = (call.batches(), call.is_upgraded().await);
+    batches.release_group(account, id, is_upgraded).await?;
+    if clears {
         let cleared = directory.clear_group(account, id).await;
         cleared.inspect_err(|_| call.may_have_changed())?;
     }

@@ -101,6 +101,7 @@ async fn interrupted_change_of_a_follow_up_blocks_no_retry() {
     take(&server, follow_up, rows_of(first, "cancelled")).await;
     let old = batches.record(server.account, follow_up).await.unwrap();
     let revision = Revision {
+        deleted_groups: zajil_model::batch::DeletedGroups::default(),
         text: old.text.clone(),
         audience: old.audience.clone(),
         exclude: old.exclude.clone(),

@@ -277,6 +277,12 @@ fn is_start_refused(batch: &BatchSummary) -> bool {
     let refusal = batch.start_refusal.as_ref();
     batch.state == BatchState::Draft
         && refusal.is_some_and(|why| why.code != code::REPLACEMENT_UNFINISHED)
+        && !has_deleted_group(batch)
+}
+
+fn has_deleted_group(batch: &BatchSummary) -> bool {
+    let refusal = batch.start_refusal.as_ref();
+    refusal.is_some_and(|why| why.code == code::GROUP_DELETED)
 }
 
 async fn update(visit: &Visit, change: Fields<BatchChange>) -> Outcome {

@@ -13,7 +13,9 @@ use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 use zajil_client::{Outgoing, Reply, ReplyError};
 use zajil_contract::operations::{PART_TYPE, Readiness, Readyz};
-use zajil_contract::route::{Audit, Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
+use zajil_contract::route::{
+    Audit, Content, DASHBOARD, INTEGRATION, INTERACTIVE, Route, RouteClass, RouteInfo,
+};
 use zajil_contract::words::ErrorCode;
 
 use crate::exit::Failure;
@@ -231,7 +233,7 @@ impl NodeClient {
         request = match &self.auth {
             ClientAuth::Nobody => request,
             ClientAuth::Operator(token) => request.header(AUTHORIZATION, format!("Bearer {token}")),
-            ClientAuth::Key(key) => request.header(API_KEY, key),
+            ClientAuth::Key(key) => request.header(API_KEY, key).header(INTERACTIVE, "true"),
         };
         if let Some(account) = self.account.get() {
             request = request.header(ACCOUNT, account);

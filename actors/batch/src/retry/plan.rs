@@ -31,7 +31,7 @@ pub struct RetryPlan {
     pub interrupted: Option<Box<BatchRecord>>,
     pub(super) source: Box<BatchRecord>,
     pub(super) senders: Vec<Sender>,
-    pub(super) start_at: Option<Timestamp>,
+    pub start_at: Option<Timestamp>,
     pub(super) end_at: Option<Timestamp>,
     pub(super) selection: Selection,
     /// Those of the source, without the attempts that have given their rows back.

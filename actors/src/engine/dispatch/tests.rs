@@ -78,6 +78,7 @@ const RELEASED: &[(u16, &str)] = &[
     (304, "ReviewTemplate"),
     (320, "CheckAgain"),
     (321, "GetObstacle"),
+    (345, "ReleaseGroup"),
 ];
 
 /// Numbers of requests that were removed. A node of an earlier version may still send them.

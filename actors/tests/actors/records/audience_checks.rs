@@ -224,6 +224,7 @@ async fn draft_that_begins_during_its_replacement_stays() {
     };
     let old = batches.change(&record, settings).await.unwrap().view;
     let revision = Revision {
+        deleted_groups: zajil_model::batch::DeletedGroups::default(),
         text: old.record.text.clone(),
         audience: Audience::default(),
         exclude: Audience::default(),

@@ -35,8 +35,8 @@ request_body! {
         /// Time to live of each message in seconds, counted from the start of the batch. 60 to
         /// 604,800 (default).
         ttl: Option<Ttl>,
-        /// Time at which the batch starts automatically (RFC 3339), at most 30 days ahead, and at
-        /// most 15 minutes ago.
+        /// Time at which the batch starts automatically (RFC 3339), at most 30 days ahead. A past
+        /// time starts it at once. It may be a day ago with an API key, and otherwise 15 minutes.
         start_at: Option<Timestamp>,
         /// The batch does not start if it would send to more people than this. After the start, an
         /// upload that would exceed the limit gets 422.

@@ -122,8 +122,8 @@ pub struct BatchSummary {
     /// The batch does not start if it would send to more people than this.
     pub max_people: Option<u64>,
     /// Why its last start was refused, or why it cannot be started: `too_many_people`,
-    /// `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`
-    /// or `replacement_unfinished`.
+    /// `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`,
+    /// `group_deleted` or `replacement_unfinished`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_refusal: Option<Cause>,
     /// Id of the batch that has taken its place, with another text, audience or exclusion.

@@ -159,7 +159,9 @@ routes! {
 
     /// Deletes a named group.
     ///
-    /// Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+    /// Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any
+    /// other draft that names the group then needs a new audience or exclusion before it can start.
+    /// No contact is deleted.
     DeleteContactGroup {
         delete_contact_group: DELETE "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),

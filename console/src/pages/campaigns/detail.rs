@@ -12,7 +12,10 @@ use zajil_contract::words::{BatchState, DateOrder, Status, WaitReason};
 use super::about::About;
 use super::people::button_label;
 use super::retry::retries_to_repeat;
-use super::{earliest_start, is_scheduled, people_to_start, shown_cost, shown_state, shown_time};
+use super::{
+    earliest_start, has_deleted_group, is_scheduled, people_to_start, shown_cost, shown_state,
+    shown_time,
+};
 use crate::failure::{Failure, Outcome};
 use crate::pages::rules::Rules;
 use crate::view::OrEmpty;

@@ -15,7 +15,8 @@ use tower::Service;
 use tracing::Level;
 use zajil_actors::directory::{ApiKey, AuthError, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
-use zajil_contract::route::{Access, DASHBOARD, GRAPH, INTEGRATION, INTERACTIVE};
+use zajil_contract::contacts::ExportContacts;
+use zajil_contract::route::{Access, DASHBOARD, GRAPH, INTEGRATION, INTERACTIVE, Route as _};
 use zajil_model::batch::Requester;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem;
@@ -94,6 +95,20 @@ impl Caller {
         match &self.identity {
             Identity::Key(key, _) => key.may_use(instance),
             Identity::User(..) | Identity::Operator => true,
+        }
+    }
+
+    /// Whether the caller may use the route that exports contacts.
+    pub(crate) fn may_export_contacts(&self) -> bool {
+        let access = ExportContacts::INFO.access;
+        match &self.identity {
+            Identity::Key(key, _) => access
+                .grant()
+                .is_some_and(|grant| grant.any_of.iter().any(|needed| key.may(*needed))),
+            Identity::User(signed_in, _) => access
+                .role()
+                .is_some_and(|role| signed_in.user.role >= role),
+            Identity::Operator => true,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Routes that list, show and control batches. A batch sends a message to each row of uploaded
 //! lists.
 
-use zajil_actors::batch::{BatchRecord, BatchUpdate};
+use zajil_actors::batch::{BatchRecord, BatchUpdate, ShownColumns};
 use zajil_contract::batches::{
     BatchDetail, BatchSummary, CancelBatch, GetBatch, ListBatches, PauseBatch, ResumeBatch,
     SealBatch,
@@ -93,6 +93,12 @@ fn may_use(caller: &Caller, record: &BatchRecord) -> bool {
         .senders
         .iter()
         .all(|sender| caller.may_use(sender.instance))
+}
+
+async fn shown_columns(caller: &Caller, record: &BatchRecord) -> Answer<ShownColumns> {
+    let (batches, may_export) = (caller.batches(), caller.may_export_contacts());
+    let shown = batches.shown_columns(record, &record.audience, may_export);
+    Ok(shown.await?)
 }
 
 async fn list_batches(call: &Call<ListBatches>) -> Answer<Paged<BatchSummary>> {

@@ -113,6 +113,11 @@ impl CellReader {
         }))
     }
 
+    /// Lets the reader hand out all cells once more.
+    pub const fn rewind(&mut self) {
+        self.page = None;
+    }
+
     /// Visits the names of the columns, at least once for each form that they have in the batch.
     pub async fn visit_headers(
         &mut self,

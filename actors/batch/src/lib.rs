@@ -75,6 +75,7 @@ pub mod review;
 mod row_conversion;
 mod row_lookup;
 mod row_notes;
+mod shown_columns;
 mod source;
 mod start;
 pub mod store;
@@ -113,6 +114,7 @@ pub use zajil_actors_records::batch_parts::{
 };
 
 pub use recent::RecentBatches;
+pub use shown_columns::ShownColumns;
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};

@@ -96,7 +96,13 @@ pub(super) async fn try_audience(
         recipient_column_reason: "the rows are copies of stored ones".to_owned(),
         hidden: 0,
     };
+    let (batches, may_export) = (caller.batches(), caller.may_export_contacts());
+    let shown = batches
+        .shown_columns(preview.record(), &audience, may_export)
+        .await?;
     Ok(Trial {
+        shown,
+        filter_columns: Vec::new(),
         list,
         reader: rows.cells,
         preview,

@@ -4,7 +4,7 @@ use std::ops::{ControlFlow, Deref};
 
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use zajil_actors::batch::{BatchError, BatchPreview, NewBatch, Progress};
+use zajil_actors::batch::{BatchError, BatchPreview, NewBatch, Progress, ShownColumns};
 use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;
@@ -47,6 +47,9 @@ pub(super) struct Trial {
     pub(super) preview: BatchPreview,
     pub(super) warnings: Vec<Problem>,
     pub(super) is_partial: bool,
+    pub(super) shown: ShownColumns,
+    /// Columns for which the sender is about to choose a filter, which counts as using them.
+    pub(super) filter_columns: Vec<String>,
 }
 
 /// How a trial reads its list.
@@ -226,15 +229,26 @@ impl Trial {
         let used = preview.progress.languages;
         let buttons = stop_buttons::of_batch(call, preview.record(), used, &mut warnings).await?;
         call.warn(warnings);
-        Ok(show_preview(
-            self.list,
-            self.reader,
-            preview,
-            cost,
-            buttons,
-            forecast,
-            call.now(),
-        ))
+        let (list, reader) = (self.list, self.reader);
+        let mut result = show_preview(list, reader, preview, cost, buttons, forecast, call.now());
+        if !self.shown.has_all() {
+            hide_values(&mut result, &self.shown, &self.filter_columns);
+        }
+        Ok(result)
+    }
+}
+
+/// The names of all columns stay, so that the sender can choose among them.
+fn hide_values(preview: &mut Preview, shown: &ShownColumns, filter_columns: &[String]) {
+    let names = Vec::from_iter(preview.column_values.iter().map(|own| own.column.as_str()));
+    let visible = [&shown.among(&names)[..], filter_columns].concat();
+    preview
+        .column_values
+        .retain(|own| visible.contains(&own.column));
+    for answers in &mut preview.answer_columns {
+        if !visible.contains(&answers.column) {
+            answers.values.clear();
+        }
     }
 }
 
@@ -288,6 +302,8 @@ async fn try_out(
                 preview,
                 warnings,
                 is_partial,
+                shown: ShownColumns::default(),
+                filter_columns: Vec::new(),
             });
         }
     });

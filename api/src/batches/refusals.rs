@@ -2,7 +2,7 @@
 //! again.
 
 use futures_util::stream;
-use zajil_actors::batch::RefusedRow;
+use zajil_actors::batch::{RefusedRow, ShownColumns};
 use zajil_contract::batches::GetBatchRefusals;
 use zajil_contract::causes::{Cause, Translator};
 use zajil_contract::route::File;
@@ -41,16 +41,20 @@ struct RefusedRows {
     /// Number of the last row that was read.
     after: Option<u64>,
     translator: Option<Translator>,
+    shown: ShownColumns,
 }
 
 impl RefusedRows {
     /// Returns the next rows, or none at the end.
     async fn next(&mut self) -> Result<Vec<RefusedRow>, StreamError> {
         let batches = self.api.batches();
-        let rows = batches
+        let mut rows = batches
             .refused(self.account, self.batch, self.after, STEP)
             .await
             .map_err(|error| StreamError(error.to_string()))?;
+        for row in &mut rows {
+            self.shown.of_refused_row(&mut row.source);
+        }
         self.after = rows.last().map(|row| row.row).or(self.after);
         Ok(rows)
     }
@@ -97,6 +101,7 @@ pub(super) async fn get_batch_refusals(call: &Call<GetBatchRefusals>) -> Answer<
         batch,
         after: None,
         translator: call.head.extensions.get().cloned(),
+        shown: super::shown_columns(call, &record).await?,
     };
     let begin = (rows, csv, None::<Columns>);
     let stream = stream::try_unfold(begin, |(mut rows, mut csv, columns)| async move {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::stream;
-use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder};
+use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder, ShownColumns};
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
@@ -12,9 +12,9 @@ use zajil_model::problem;
 use zajil_model::zone::Zone;
 
 use super::downloads::{MessageStream, STEP};
-use super::find_record;
 use super::list_columns::ListColumns;
-use super::results::find_campaign;
+use super::results::{find_campaign, find_retried};
+use super::{find_record, shown_columns};
 use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::lists::csv_text::{CsvText, broken};
@@ -26,8 +26,17 @@ mod declined;
 mod outcomes;
 
 pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Reply<File>> {
-    let batch = find_record(call, call.id).await?;
-    let report = Report::open(call, &batch).await?;
+    let (mut batch, mut campaign) = (find_record(call, call.id).await?, None);
+    if call.query.with_attempts == Some(true) {
+        campaign = Some(find_campaign(call, &batch).await?);
+    } else if call.query.with_retries == Some(true)
+        && let Some(retried) = find_retried(call, &batch).await?
+        && retried.merged.is_some()
+    {
+        campaign = Some(call.batches().read_retries(&retried).await?);
+        batch = retried.first;
+    }
+    let report = Box::pin(Report::open(call, &batch, campaign)).await?;
     call.changed(batch.id, Some("report.csv".to_owned()));
     let stream = stream::try_unfold(report, |mut report| async move {
         let text = report.step().await?;
@@ -50,6 +59,9 @@ struct Report {
     status: Option<Status>,
     outcomes: OutcomeColumns,
     cells: Option<CellReader>,
+    shown: ShownColumns,
+    /// If the columns that are shown depend on the origin of each row: the rows, for the header.
+    header_rows: Option<ListOrder>,
     columns: ListColumns,
     csv: CsvText,
     has_header: bool,
@@ -61,11 +73,16 @@ enum Messages {
 }
 
 impl Report {
-    async fn open(call: &Call<GetBatchReport>, batch: &BatchRecord) -> Answer<Self> {
+    async fn open(
+        call: &Call<GetBatchReport>,
+        batch: &BatchRecord,
+        campaign: Option<Campaign>,
+    ) -> Answer<Self> {
         let query = &call.query;
         let csv = CsvText::new(query.format, batch.text.list_language.as_deref());
         let has_list_order = query.order.or(query.columns).is_some();
         let (batches, mut cells) = (call.batches(), None);
+        let mut shown = ShownColumns::default();
         if query.columns.is_some() {
             if let Some(first) = batches.in_list_order(batch).next().await?
                 && batches
@@ -77,11 +94,8 @@ impl Report {
             {
                 return Err(problem::list_order_only().at("columns").into());
             }
+            shown = shown_columns(call, batch).await?;
             cells = Some(batches.cells(batch).await?);
-        }
-        let mut campaign = None;
-        if query.with_attempts == Some(true) {
-            campaign = Some(find_campaign(call, batch).await?);
         }
         let members = campaign.as_ref().map(|campaign| &campaign.members[..]);
         let messages = if has_list_order {
@@ -109,6 +123,8 @@ impl Report {
             campaign,
             status: query.status,
             cells,
+            header_rows: (!shown.has_all()).then(|| batches.in_list_order(batch)),
+            shown,
             columns: ListColumns::default(),
             csv,
             has_header: false,
@@ -125,7 +141,10 @@ impl Report {
                 Some(reader) => reader.take(record.message()).await.map_err(broken)?,
                 None => None,
             };
-            let cells = self.columns.arrange(cells.unwrap_or_default());
+            let cells = self
+                .shown
+                .of_message(record.message(), cells.unwrap_or_default());
+            let cells = self.columns.arrange(cells);
             let line = self.outcomes.of(&record, &best).into_iter().chain(cells);
             self.csv.write(line.chain(self.outcomes.last_of(&best)))?;
         }
@@ -161,9 +180,22 @@ impl Report {
     }
 
     async fn write_header(&mut self) -> Result<(), StreamError> {
-        if let Some(reader) = &mut self.cells {
-            let add = |header: &[String]| self.columns.add(header.iter());
-            reader.visit_headers(add).await.map_err(broken)?;
+        match (&mut self.cells, self.header_rows.take()) {
+            (Some(reader), Some(mut rows)) => {
+                while let Some(row) = rows.next().await.map_err(broken)? {
+                    let cells = reader.take(row.message()).await.map_err(broken)?;
+                    let cells = self
+                        .shown
+                        .of_message(row.message(), cells.unwrap_or_default());
+                    self.columns.add(cells.iter().map(|(name, _)| name));
+                }
+                reader.rewind();
+            }
+            (Some(reader), None) => {
+                let add = |header: &[String]| self.columns.add(header.iter());
+                reader.visit_headers(add).await.map_err(broken)?;
+            }
+            (None, _) => {}
         }
         let last = self.outcomes.last_header;
         let of_list = self.columns.names.iter().map(|name| {

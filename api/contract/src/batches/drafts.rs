@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
+use zajil_lists::limits::MAX_COLUMNS;
 use zajil_model::access::Role::{Sender, Viewer};
 use zajil_model::id::BatchId;
 use zajil_model::message::limits::MAX_FILE_NAME;
@@ -19,6 +20,7 @@ use crate::route::Access::User;
 use crate::route::{Content, Nothing, about, routes};
 use crate::sends::Parameters;
 use crate::time::ApiTime;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, read_strictly};
 use crate::validate::values::Text;
 use crate::validate::{ObjectReader, request_body};
@@ -277,9 +279,30 @@ request_body! {
         with_hidden_rows: Option<bool>,
         /// Whether to stop after the first 1,000 rows that have a message.
         quick: Option<bool>,
+        /// Columns of an audience for which a filter is being chosen. The preview has their values,
+        /// even if the batch does not use them yet and you may not export contacts.
+        filter_columns: Option<FilterColumns>,
         /// For a test: 1 to 5 phone numbers.
         #[schema(max_items = 5)]
         recipients: Option<Recipients>,
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct FilterColumns(pub Vec<String>);
+
+impl FromValue for FilterColumns {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        let names = field::list(value)?;
+        if names.len() > MAX_COLUMNS {
+            return Err(problem::too_many(MAX_COLUMNS));
+        }
+        let names = names.into_iter().map(String::from_value);
+        names.collect::<Result<_, _>>().map(Self)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        <Vec<String> as utoipa::PartialSchema>::schema()
     }
 }
 

@@ -352,15 +352,20 @@ routes! {
             format: ForExcel = (FORMAT),
             status: Status = "Only messages with this status",
             order: AsInList = "`list` for the order of the list. Default: newest first",
-            columns: AsInList = "`list` to add the columns of the list, and to use its order",
+            columns: AsInList = "`list` to add the columns of the list, and to use its order. \
+                Columns of contacts that the batch does not use need the right to export contacts",
             time_zone: Zone = "An IANA zone, for local times that spreadsheets understand",
             with_attempts: bool = (WITH_ATTEMPTS),
+            with_retries: bool = "Whether to report on the whole campaign, as \
+                `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups",
             left_out: bool = "Whether to add the rows that were left out, with the error \
                 `duplicate`, `excluded` or `opted_out`",
         ],
         query_rule: |_, form| {
-            let known =
-                ["format", "status", "order", "columns", "time_zone", "with_attempts", "left_out"];
+            let known = [
+                "format", "status", "order", "columns", "time_zone", "with_attempts",
+                "with_retries", "left_out",
+            ];
             form.ignore_unknown(&known);
         },
         returns: File,

@@ -19,8 +19,10 @@ use crate::error::Answer;
 
 pub(super) async fn preview_draft(call: &Call<PreviewDraft>) -> Answer<DraftPreview> {
     let draft = find(call, call.id).await?;
-    let (body, report) = call.body_and_report()?;
-    let trial = Box::pin(try_draft(call, &draft, body, report)).await?;
+    let (mut body, report) = call.body_and_report()?;
+    let filter_columns = body.filter_columns.take().unwrap_or_default();
+    let mut trial = Box::pin(try_draft(call, &draft, body, report)).await?;
+    trial.filter_columns = filter_columns.0;
     let (partial, daily_limit) = (
         trial.is_partial,
         Box::pin(trial.preview.daily_limit()).await?,

@@ -186,6 +186,7 @@ impl Plan {
         DraftTrial::fields()
             .batch(batch)
             .audience(&self.audience)
+            .filter_columns(self.filter.columns())
             .worksheet(self.visit.form.optional("worksheet"))
             .with_hidden_rows(self.visit.form.has("hidden_rows"))
     }

@@ -1,0 +1,129 @@
+//! Decides which cells of a batch a caller may read.
+//!
+//! A row that was copied from a contact stores all the contact's columns, so that a follow-up or
+//! another text can use them. Whoever may not export contacts sees only those that the batch uses:
+//! in its message, for its language, or in its filter. The columns of uploaded lists are all shown.
+
+use rustc_hash::FxHashSet;
+use zajil_model::batch::audience::{Audience, SourceKind};
+use zajil_model::column::{Condition, are_same};
+use zajil_model::id::AccountId;
+use zajil_model::message::Message;
+use zajil_tasks::boxed;
+
+use super::{BatchError, BatchRecord, Batches, Cells, RowSource, Wording};
+
+/// The default shows all columns.
+#[derive(Debug, Default)]
+pub struct ShownColumns(Option<Box<UsedColumns>>);
+
+#[derive(Debug)]
+struct UsedColumns {
+    wording: Wording,
+    language_column: Option<String>,
+    only: Vec<Condition>,
+    /// Whether the rows that come from earlier batches may have been copied from contacts.
+    follows_contacts: bool,
+}
+
+impl Batches {
+    /// `audience` is that of the batch, or the one that a preview tries out.
+    #[boxed]
+    pub async fn shown_columns(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+        may_export_contacts: bool,
+    ) -> Result<ShownColumns, BatchError> {
+        if may_export_contacts {
+            return Ok(ShownColumns::default());
+        }
+        let follows_contacts = self.follows_contacts(record.account, audience).await?;
+        let used = || UsedColumns {
+            wording: Wording::parse(&record.text),
+            language_column: record.text.language_column().map(str::to_owned),
+            only: record.text.only.clone(),
+            follows_contacts,
+        };
+        let has_contacts = audience.has_contacts() || follows_contacts;
+        Ok(ShownColumns(has_contacts.then(|| Box::new(used()))))
+    }
+
+    /// Whether a batch of the audience took contacts, itself or through any number of follow-ups.
+    async fn follows_contacts(
+        &self,
+        account: AccountId,
+        audience: &Audience,
+    ) -> Result<bool, BatchError> {
+        let mut unread = Vec::from_iter(audience.batches.iter().map(|rows| rows.batch));
+        let mut seen = FxHashSet::from_iter(unread.iter().copied());
+        while let Some(id) = unread.pop() {
+            let source = match self.current_record(account, id).await {
+                // A restore has lost the batch, so nobody knows where its rows came from.
+                Err(BatchError::NotFound) => return Ok(true),
+                found => found?.audience,
+            };
+            if source.has_contacts() {
+                return Ok(true);
+            }
+            let earlier = source.batches.iter().map(|rows| rows.batch);
+            unread.extend(earlier.filter(|id| seen.insert(*id)));
+        }
+        Ok(false)
+    }
+}
+
+impl ShownColumns {
+    pub const fn has_all(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// Returns those of the columns of an audience whose values may be shown.
+    pub fn among(&self, names: &[&str]) -> Vec<String> {
+        let all = || vec![true; names.len()];
+        let marks = self.0.as_ref().map_or_else(all, |used| used.marks(names));
+        let shown = names.iter().zip(marks).filter(|(_, is_shown)| *is_shown);
+        Vec::from_iter(shown.map(|(name, _)| (*name).to_owned()))
+    }
+
+    pub fn of_message(&self, message: &Message, cells: Cells) -> Cells {
+        self.of_row(message.copied_from, message.copy_of.is_some(), cells)
+    }
+
+    pub fn of_refused_row(&self, source: &mut RowSource) {
+        let cells = std::mem::take(&mut source.cells);
+        source.cells = self.of_row(source.copied_from, source.copy_of.is_some(), cells);
+    }
+
+    fn of_row(&self, from: Option<SourceKind>, is_copy: bool, cells: Cells) -> Cells {
+        let is_of_contact = |used: &&UsedColumns| match from {
+            Some(SourceKind::Group) => true,
+            Some(SourceKind::Batch) => used.follows_contacts,
+            None => is_copy && used.follows_contacts,
+        };
+        let Some(used) = self.0.as_deref().filter(is_of_contact) else {
+            return cells;
+        };
+        let marks = used.marks(&Vec::from_iter(cells.iter().map(|(name, _)| name.as_str())));
+        let marked = cells.into_iter().zip(marks);
+        Vec::from_iter(marked.filter_map(|(cell, is_used)| is_used.then_some(cell)))
+    }
+}
+
+impl UsedColumns {
+    /// Returns for each column whether it is used. Which column fills a placeholder depends on all.
+    fn marks(&self, names: &[&str]) -> Vec<bool> {
+        let selects = |name: &&str| {
+            let language = self.language_column.as_deref();
+            language.is_some_and(|column| are_same(column, name))
+                || self.only.iter().any(|condition| condition.is_about(name))
+        };
+        let mut marks = Vec::from_iter(names.iter().map(selects));
+        for text in self.wording.templates() {
+            for (place, _) in text.column_uses(names) {
+                marks[place] = true;
+            }
+        }
+        marks
+    }
+}

@@ -88,7 +88,7 @@ fn numbered_id(number: i64) -> Answer<BatchId> {
     id.ok_or(ApiError::NOT_FOUND)
 }
 
-fn may_use(caller: &Caller, record: &BatchRecord) -> bool {
+pub(crate) fn may_use(caller: &Caller, record: &BatchRecord) -> bool {
     record
         .senders
         .iter()

@@ -143,11 +143,11 @@ async fn read_overview(caller: &Caller, options: OverviewOptions) -> Answer<Over
 }
 
 impl OverviewOptions {
-    async fn show(self, api: &ApiState, records: &[BatchRecord]) -> Answer<Vec<CountedBatch>> {
+    async fn show(self, caller: &Caller, records: &[BatchRecord]) -> Answer<Vec<CountedBatch>> {
         if self.as_campaigns {
-            batches::campaigns(api, records, true).await
+            batches::campaigns(caller, records, true).await
         } else {
-            batches::counted(api, records).await
+            batches::counted(caller, records).await
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign};
+use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign, Retried};
 use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost, LanguageResults};
 use zajil_model::channel_template::ChannelTemplate;
@@ -93,6 +93,14 @@ pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answ
     let campaign = Box::pin(caller.batches().campaign(record, &[])).await?;
     let is_allowed = campaign.members.iter().all(|batch| may_use(caller, batch));
     is_allowed.then_some(campaign).ok_or(ApiError::NOT_FOUND)
+}
+
+/// Returns `None` if the first batch or a retry has an instance that the caller may not use.
+pub(crate) async fn find_retried(caller: &Caller, record: &BatchRecord) -> Answer<Option<Retried>> {
+    let retried = caller.batches().retried(record).await?;
+    let mut members = retried.retries.iter().chain([&retried.first]);
+    let is_allowed = members.all(|batch| may_use(caller, batch));
+    Ok(is_allowed.then_some(retried))
 }
 
 /// Returns what so many messages of each kind would cost by the prices of the account.

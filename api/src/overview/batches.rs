@@ -10,13 +10,14 @@ use zajil_model::batch::BatchState;
 use zajil_model::results::MessageResult;
 use zajil_tasks::try_join_all;
 
-use crate::batches::find_record;
-use crate::batches::results::show_merged;
+use crate::auth::Caller;
+use crate::batches::results::{find_retried, show_merged};
 use crate::batches::troubles::show_batch_pause;
 use crate::batches::view::{show_batch_detail, show_batch_summary};
+use crate::batches::{find_record, may_use};
 use crate::call::Call;
 use crate::cost::cost_if_billed;
-use crate::error::Answer;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 use crate::stats::counts;
 
@@ -26,10 +27,11 @@ const SHOWN_RETRIES: usize = 20;
 pub(super) async fn list_batch_progress(call: &Call<ListBatchProgress>) -> Answer<CountedBatches> {
     let (state, below) = (call.query.state, call.query.cursor.map(|cursor| cursor.0));
     let limit = PageSize::or_default(call.query.per_page);
-    let (records, next) = call
+    let (mut records, next) = call
         .batches()
         .page(call.account, state, below, limit)
         .await?;
+    records.retain(|record| may_use(call, record));
     let data = if call.query.as_campaigns == Some(true) {
         // In a list of all batches, or of ended ones, the first batch has a place of its own.
         let finds_first = state.is_some_and(|state| !state.is_ended());
@@ -45,7 +47,9 @@ pub(super) async fn list_batch_progress(call: &Call<ListBatchProgress>) -> Answe
 
 pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDetail> {
     let (record, batches) = (find_record(call, call.id).await?, call.batches());
-    let retried = Box::pin(batches.retried(&record)).await?;
+    let retried = find_retried(call, &record)
+        .await?
+        .ok_or(ApiError::NOT_FOUND)?;
     let batch = match &retried.merged {
         Some(totals) => {
             let mut view = batches.get(call.account, retried.first.id).await?;
@@ -76,13 +80,13 @@ pub(super) async fn counted(api: &ApiState, records: &[BatchRecord]) -> Answer<V
 /// Returns each campaign of some batches once, with the figures of its retries. A retry stands for
 /// its first batch if it `finds_first`, and is left out otherwise.
 pub(super) async fn campaigns(
-    api: &ApiState,
+    caller: &Caller,
     records: &[BatchRecord],
     finds_first: bool,
 ) -> Answer<Vec<CountedBatch>> {
     let reads = records
         .iter()
-        .map(|record| Box::pin(campaign_of(api, record)));
+        .map(|record| Box::pin(campaign_of(caller, record)));
     let mut all = Vec::<CountedBatch>::new();
     for (record, found) in records.iter().zip(try_join_all(reads).await?) {
         all.extend(found.filter(|found| {
@@ -93,15 +97,16 @@ pub(super) async fn campaigns(
     Ok(all)
 }
 
-async fn campaign_of(api: &ApiState, record: &BatchRecord) -> Answer<Option<CountedBatch>> {
-    if has_given_way(api, record).await? {
+async fn campaign_of(caller: &Caller, record: &BatchRecord) -> Answer<Option<CountedBatch>> {
+    if has_given_way(caller, record).await? {
         return Ok(None);
     }
-    let retried = api.batches().retried(record).await?;
-    Ok(Some(match &retried.merged {
-        Some(totals) => show_retried(api, &retried, totals).await,
-        None => count(api, record).await?,
-    }))
+    if let Some(retried) = find_retried(caller, record).await?
+        && let Some(totals) = &retried.merged
+    {
+        return Ok(Some(show_retried(caller, &retried, totals).await));
+    }
+    count(caller, record).await.map(Some)
 }
 
 /// Whether a batch was cancelled before its start only because it was edited, or because it was a

@@ -16,7 +16,7 @@ use zajil_contract::batches::{
     StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
 };
 use zajil_contract::causes::{Cause, Translator, code};
-use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
+use zajil_contract::overview::{CountedBatch, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::BatchState;
@@ -71,11 +71,9 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 ///
 /// With the columns of the list if they are still stored, and local times if the API knows the zone.
 pub(crate) async fn report(visit: &Visit) -> Outcome {
-    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
     let call = || {
-        let call = GetBatchReport::call(campaign.batch.batch.id).format("excel_local");
-        call.left_out(true)
-            .with_attempts(campaign.is_merged.then_some(true))
+        let call = GetBatchReport::call(&visit.id).format("excel_local");
+        call.left_out(true).with_retries(true)
     };
     for (columns, zone) in [
         ("list", visit.zone_name()),

@@ -14,7 +14,7 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord,
 use zajil_tasks::boxed;
 
 use super::Campaign;
-use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
+use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches, rate};
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than
 /// these, so the retries of a larger batch are shown separately.
@@ -168,7 +168,11 @@ impl Batches {
         }
         let TotalsCache(cache) = &self.0.retried_totals;
         let pause = PAUSE_PER_ROW.mul_f64(rows as f64);
+        let is_settled =
+            |parts: &[Totals]| parts.iter().all(|part| rate::unsettled(&part.all) == 0);
+        // Whoever has followed a retry to its end gets the final figures without a pause.
         if let Some(last) = cache.get(&retried.first.id)
+            && is_settled(&last.parts) == is_settled(&parts)
             && (last.parts == parts || ports.clock.mono().since(last.at) < pause)
         {
             return Ok(last.merged.clone());
@@ -185,7 +189,9 @@ impl Batches {
         Ok(merged)
     }
 
-    async fn read_retries(&self, retried: &Retried) -> Result<Campaign, BatchError> {
+    /// Reads the rows of the started retries, to find the best outcome of each row.
+    #[boxed]
+    pub async fn read_retries(&self, retried: &Retried) -> Result<Campaign, BatchError> {
         let mut campaign = self.members(&retried.first).await?;
         let mut ignored = Vec::from_iter(campaign.members.iter().map(|member| member.id));
         ignored.retain(|id| retried.started().all(|batch| batch.id != *id));

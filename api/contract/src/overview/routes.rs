@@ -11,8 +11,8 @@ use super::{
     CampaignDetail, CountedBatches, CountedInstances, Figure, Overview, PeriodFigures, SentMessages,
 };
 use crate::page::{IdCursor, PageSize, PairsCursor};
-use crate::route::Access::User;
-use crate::route::{about, routes};
+use crate::route::Access::{KeyOrUser, User};
+use crate::route::{Grant, about, routes};
 use crate::validate::values::{Text, Whole, choice};
 use crate::words;
 
@@ -62,7 +62,7 @@ routes! {
     /// each 10,000 rows.
     GetCampaign {
         get_campaign: GET "/overview/batches/{id}",
-        access: User(Viewer),
+        access: KeyOrUser(Grant::SEND, Viewer),
         path: [id: BatchId],
         returns: CampaignDetail,
         reference: "Batches" [200 = "The campaign."],
@@ -73,7 +73,7 @@ routes! {
     /// With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
     ListBatchProgress {
         list_batch_progress: GET "/overview/batches",
-        access: User(Viewer),
+        access: KeyOrUser(Grant::SEND, Viewer),
         query: [
             state: BatchState = "Only batches in this state, such as running",
             as_campaigns: bool = (AS_CAMPAIGNS),

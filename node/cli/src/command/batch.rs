@@ -5,17 +5,15 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
-    AcceptBatchTemplate, BatchDetail, BatchSummary, GetBatch, GetBatchRefusals, GetBatchReport,
-    ListBatches, TemplateAcceptance,
+    AcceptBatchTemplate, BatchDetail, GetBatchRefusals, GetBatchReport, TemplateAcceptance,
 };
 use zajil_contract::route::{Call, JsonRoute};
-use zajil_contract::words::BatchState;
 use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::client::{Client, NodeClient};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output;
 use crate::settings::Settings;
 use attempts::Control;
 
@@ -24,6 +22,7 @@ mod audience;
 mod auto_pause;
 mod confirm;
 pub(super) mod hours;
+mod list;
 mod preview;
 mod progress;
 mod refusals;
@@ -36,39 +35,6 @@ mod set;
 mod start;
 mod test_send;
 mod upload;
-
-/// One page of the API.
-const LISTED: usize = 50;
-
-/// Number of batches whose counts a list shows. Each takes a request from the quota of a key.
-const COUNTED: usize = 10;
-
-const LIST_COLUMNS: &[Column<Listed>] = &[
-    ("id", |row| shown(&row.batch.id)),
-    ("name", |row| shown(&row.batch.name)),
-    ("state", |row| {
-        match (&row.batch.state, row.batch.start_at) {
-            (state, _) if row.batch.unconfirmed.is_some() => {
-                format!("{}, unconfirmed", shown(state))
-            }
-            (BatchState::Draft, Some(at)) => format!("draft, starts {}", shown_time(at)),
-            (state, _) => shown(state),
-        }
-    }),
-    ("sealed", |row| shown(&row.batch.sealed)),
-    ("created", |row| shown_time(row.batch.created_at)),
-    ("rows", |row| {
-        shown(&row.detail.as_ref().map(|detail| detail.taken))
-    }),
-    ("messages", |row| {
-        shown(&row.detail.as_ref().map(BatchDetail::shown_counts))
-    }),
-];
-
-struct Listed {
-    batch: BatchSummary,
-    detail: Option<BatchDetail>,
-}
 
 /// Subcommands of `zajil campaign`.
 #[derive(Debug, Subcommand)]
@@ -85,7 +51,7 @@ pub enum BatchAction {
         "zajil campaign send --group Regulars --number shop --template opening_hours --draft",
     ]))]
     Send(Box<send::SendArgs>),
-    /// List the latest campaigns, newest first. The first ten are shown with their message counts.
+    /// List the latest campaigns, newest first, with their message counts.
     #[command(after_help = examples(&["zajil campaign list"]))]
     List,
     /// Show a campaign's progress, why messages are waiting or have failed, and what you can do.
@@ -104,7 +70,7 @@ pub enum BatchAction {
         /// Include the campaign's retries and follow-up campaigns. Each recipient in the list is
         /// counted once, with their best result. For example, if a message failed but its retry was
         /// delivered, the recipient counts as delivered.
-        /// This is the default on a terminal, for up to 100,000 messages.
+        /// Without this option, a terminal shows the campaign with its retries, as the console does.
         #[arg(long, conflicts_with = "follow")]
         with_attempts: bool,
     },
@@ -216,7 +182,8 @@ pub enum BatchAction {
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
         time_zone: Option<String>,
         /// Include the campaign's retries and follow-up campaigns, and write only the best result
-        /// for each recipient in the list.
+        /// for each recipient in the list. Without this option, a command at a terminal includes
+        /// only the retries, as the console does.
         #[arg(long, conflicts_with = "refused")]
         with_attempts: bool,
     },
@@ -230,12 +197,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
     let current = async |campaign: String| find(campaign).await?.current();
     match args.action {
         BatchAction::Send(args) => send::send(&client, *args, json).await,
-        BatchAction::List => list(&client, json).await,
+        BatchAction::List => list::run(&client, json).await,
         BatchAction::Show {
             campaign,
             follow: true,
             ..
-        } => progress::follow(&client, current(campaign).await?, json).await,
+        } => {
+            let id = attempts::to_follow(&client, current(campaign).await?, json).await?;
+            progress::follow(&client, id, json).await
+        }
         BatchAction::Show {
             campaign,
             with_attempts,
@@ -281,7 +251,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
         } => {
             let campaign = find(campaign).await?;
             let (id, file) = (campaign.first, file.as_deref());
-            let with_attempts = with_attempts || campaign.has_retries();
+            let is_for_person = attempts::is_for_person(json);
+            let with_attempts = with_attempts || (!is_for_person && campaign.has_retries());
             let format = semicolons
                 .then_some("excel_semicolon")
                 .or(excel.then_some("excel"));
@@ -296,50 +267,11 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                     .columns(list_columns.then_some("list"))
                     .time_zone(time_zone)
                     .left_out(left_out.then_some(true))
+                    .with_retries(is_for_person.then_some(true))
                     .with_attempts(with_attempts.then_some(true));
                 download(&client, call, file, Readers::Anybody).await
             }
         }
-    }
-}
-
-async fn list(client: &NodeClient, json: bool) -> Result<()> {
-    let batches = client.list(ListBatches::call(), LISTED).await?;
-    if json {
-        return Ok(output::print_json(&batches.json())?);
-    }
-    let current = batches
-        .data
-        .into_iter()
-        .filter(|batch| batch.replaced_by.is_none());
-    let rows = current.map(|batch| Listed {
-        batch,
-        detail: None,
-    });
-    let mut rows = Vec::from_iter(rows);
-    for row in rows.iter_mut().take(COUNTED) {
-        if let Ok(reply) = client.call(GetBatch::call(row.batch.id)).await {
-            row.batch = reply.data.batch.clone();
-            row.detail = Some(reply.data);
-        }
-    }
-    let mut columns = LIST_COLUMNS.to_vec();
-    if output::is_terminal() {
-        // The column `messages` has the same sum, and `rows` means the whole list elsewhere.
-        columns.retain(|(title, _)| !["sealed", "rows"].contains(title));
-        if rows.iter().any(|row| !note(row).is_empty()) {
-            columns.push(("note", note));
-        }
-    }
-    Ok(output::print(&output::table(&rows, &columns))?)
-}
-
-fn note(row: &Listed) -> String {
-    match row.batch.retry_of {
-        _ if row.batch.start_refusal.is_some() => "could not start".to_owned(),
-        Some(id) => format!("retry of {id}"),
-        None if screen::awaits_rows(&row.batch) => "waits for more rows".to_owned(),
-        None => String::new(),
     }
 }
 

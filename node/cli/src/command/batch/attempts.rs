@@ -1,16 +1,18 @@
 //! Shows, pauses, resumes and cancels a campaign together with its retries.
+//!
+//! A person gets the result that the console shows: with retries, and without follow-ups. Scripts get
+//! the released one, in which an id means one batch, and a name all attempts of a retried campaign.
 
 use anyhow::Result;
 use zajil_contract::batches::{BatchDetail, CancelBatch, GetBatch, PauseBatch, ResumeBatch};
+use zajil_contract::overview::{CampaignDetail, GetCampaign};
 use zajil_contract::words::BatchState;
 
 use super::screen;
-use crate::client::{Client, NodeClient};
+use crate::client::{Client, NodeClient, RequestError};
 use crate::command::lookup::Campaign;
+use crate::exit::Failure;
 use crate::output::{self, shown};
-
-/// To include the attempts, a node reads all rows. Nobody should wait for more without asking.
-const MAX_MERGED_ROWS: u64 = 100_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Control {
@@ -25,30 +27,61 @@ pub(super) async fn show(
     with_attempts: bool,
     json: bool,
 ) -> Result<()> {
-    let call =
-        |is_merged: bool| GetBatch::call(campaign.first).with_attempts(is_merged.then_some(true));
-    let is_for_script = json || !output::is_terminal();
-    let mut is_merged = with_attempts || (is_for_script && campaign.has_retries());
+    let is_merged = with_attempts || (!is_for_person(json) && campaign.has_retries());
+    let call = GetBatch::call(campaign.first).with_attempts(is_merged.then_some(true));
     if json {
-        return super::show(client, call(is_merged), json).await;
+        return super::show(client, call, json).await;
     }
-    let mut batch = client.call(call(is_merged)).await?;
-    // An API key may not be allowed to read all attempts. The screen then names them.
-    if !is_merged
-        && !is_for_script
-        && !batch.data.attempts.is_empty()
-        && batch.data.taken <= MAX_MERGED_ROWS
-        && let Ok(merged) = client.call(call(true)).await
-    {
-        (batch, is_merged) = (merged, true);
-    }
+    let batch = client.call(call).await?;
     output::warnings(&batch);
+    if !is_merged {
+        return print_result(client, &batch.data).await.map(drop);
+    }
     let mut note = None;
-    if is_merged && let Some(latest) = batch.data.attempts.last() {
+    if let Some(latest) = batch.data.attempts.last() {
         let latest = client.call(GetBatch::call(*latest)).await?.data;
         note = Some(merged_note(&latest));
     }
     Ok(output::print(&screen::text_with_note(&batch.data, note))?)
+}
+
+/// Prints a batch, or on a terminal its whole campaign. Returns what it has printed the figures of.
+pub(super) async fn print_result(client: &NodeClient, batch: &BatchDetail) -> Result<BatchDetail> {
+    let Some(campaign) = merged(client, batch).await? else {
+        output::print(&screen::text(batch))?;
+        return Ok(batch.clone());
+    };
+    let named = batch.batch.retry_of.map(|_| batch.batch.id);
+    let latest = campaign.retries.last().map(|retry| retry.batch.id);
+    let id = named.or(campaign.open_retry_id).or(latest);
+    let retry = client.call(GetBatch::call(id.unwrap_or(batch.batch.id)));
+    output::print(&screen::text_with_retry(&campaign, &retry.await?.data))?;
+    Ok(campaign.batch)
+}
+
+/// For a person, an ended batch stands for the retry of its campaign that has not ended.
+pub(super) async fn to_follow(client: &NodeClient, id: u64, json: bool) -> Result<u64> {
+    if !is_for_person(json) {
+        return Ok(id);
+    }
+    let batch = super::progress::read(client, id).await?.data;
+    if batch.batch.ended_at.is_none() {
+        return Ok(id);
+    }
+    let campaign = merged(client, &batch).await?;
+    Ok(campaign.and_then(|all| all.open_retry_id).unwrap_or(id))
+}
+
+pub(super) fn is_for_person(json: bool) -> bool {
+    !json && output::is_terminal()
+}
+
+/// An API key finds no campaign at a node of 0.6, or if it may not use all its numbers.
+pub(super) fn if_found<T>(reply: Result<T, RequestError>) -> Result<Option<T>, RequestError> {
+    match reply {
+        Err(error) if error.failure() == Failure::NotFound => Ok(None),
+        reply => reply.map(Some),
+    }
 }
 
 /// Changes every attempt to which the command applies, and prints the last one.
@@ -85,6 +118,15 @@ pub(super) async fn control(
         }
     }
     Ok(())
+}
+
+/// Returns `None` if the batch is shown with its own figures.
+async fn merged(client: &NodeClient, batch: &BatchDetail) -> Result<Option<CampaignDetail>> {
+    if !output::is_terminal() || (batch.retries.is_empty() && batch.batch.retry_of.is_none()) {
+        return Ok(None);
+    }
+    let found = if_found(client.call(GetCampaign::call(batch.batch.id)).await)?;
+    Ok(found.map(|reply| reply.data).filter(|all| all.is_merged))
 }
 
 fn merged_note(latest: &BatchDetail) -> String {

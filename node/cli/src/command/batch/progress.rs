@@ -13,7 +13,7 @@ use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 use zajil_node_host::signals::EXIT_AT_ONCE;
 
-use super::screen;
+use super::{attempts, screen};
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::unsettled;
 use crate::output::{self, shown, shown_time};
@@ -72,7 +72,12 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
         sleep(early.unwrap_or(usual)).await;
     };
     progress.finish();
-    output::print_reply(&reply, json, screen::text)?;
+    let result = if json {
+        output::print_reply(&reply, json, screen::text)?;
+        reply.data.clone()
+    } else {
+        attempts::print_result(client, &reply.data).await?
+    };
     ensure!(
         screen::own_pause(&reply.data).is_none(),
         "campaign {id} was paused automatically"
@@ -90,11 +95,12 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     }
     let counts = reply.data.shown_counts();
     let failed = counts.of(&Status::Failed);
-    if failed > 0 {
-        ensure!(
-            failed < counts.total(),
-            "all messages of campaign {id} have failed"
-        );
+    ensure!(
+        failed == 0 || failed < counts.total(),
+        "all messages of campaign {id} have failed"
+    );
+    if let failed @ 1.. = result.shown_counts().of(&Status::Failed) {
+        let id = result.batch.id;
         eprintln!("{failed} failed. To see why: zajil campaign report {id}");
     }
     Ok(())

@@ -3,6 +3,7 @@
 use zajil_contract::batches::{
     BatchDetail, BatchPause, BatchSummary, BatchWait, FailedRows, TemplateChange,
 };
+use zajil_contract::overview::CampaignDetail;
 use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
 use zajil_model::problem::INSTANCE_PLACEHOLDER;
 
@@ -68,43 +69,50 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("not confirmed", |detail| shown(&detail.missing)),
 ];
 
+/// The lines of a retry below its campaign. Its counts are part of those of the campaign.
+const RETRY_FIELDS: [&str; 3] = ["done by", "starts", "ends"];
+
 pub fn text(detail: &BatchDetail) -> String {
     text_with_note(detail, None)
+}
+
+/// Has the figures of a whole campaign, followed by the state and the next steps of one retry.
+pub(super) fn text_with_retry(campaign: &CampaignDetail, retry: &BatchDetail) -> String {
+    let (first, mut note) = (
+        &campaign.batch,
+        "These figures include the retries.\n".to_owned(),
+    );
+    let is_retry = |id: &u64| {
+        first.retries.contains(id) || campaign.retries.iter().any(|own| own.batch.id == *id)
+    };
+    if let Some(id) = first.attempts.iter().rfind(|id| !is_retry(id)) {
+        note += &format!("Follow-ups have their own results: zajil campaign show {id}\n");
+    }
+    let (id, state) = (retry.batch.id, shown(&retry.batch.state));
+    let fields = output::fields(retry, COLUMNS).into_iter();
+    let fields = Vec::from_iter(fields.filter(|(title, _)| RETRY_FIELDS.contains(title)));
+    let heading = format!(
+        "Retry {id} ({state}, {} rows)\n{}",
+        retry.taken,
+        lines(&fields)
+    );
+    let mut paragraphs = vec![text_with_note(first, Some(note)), heading];
+    paragraphs.extend(delays(retry));
+    let has_steps = |steps: &String| !steps.is_empty() && retry.template_change.is_none();
+    paragraphs.extend(Some(steps::text(retry, Some(String::new()))).filter(has_steps));
+    paragraphs.join("\n")
 }
 
 /// The note takes the place of the advice on how to see the attempts.
 pub(super) fn text_with_note(detail: &BatchDetail, note: Option<String>) -> String {
     let batch = &detail.batch;
-    let instance = match &batch.instances[..] {
-        [only] => Some(only.name.as_str()),
-        _ => None,
-    };
+    let instance = only_instance(batch);
     let mut fields = output::fields(detail, COLUMNS);
     if output::is_terminal() {
         fields.retain(|field| matters(detail, field));
     }
     let mut paragraphs = vec![output::aligned(&fields)];
-    if detail.expires_at.is_some() && detail.eta > detail.expires_at {
-        let expiry = shown_time(detail.expires_at);
-        paragraphs.push(format!(
-            "The time is too short to send everything: unsent messages expire at {expiry}.\n"
-        ));
-    }
-    let deleted = detail.deleted_instances.iter();
-    paragraphs.extend(deleted.map(|name| format!("The number {} was deleted.\n", shown(name))));
-    match &detail.template_change {
-        Some(change) => paragraphs.push(template_change(batch.id, change)),
-        None => paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance))),
-    }
-    paragraphs.extend(detail.audience_check.as_ref().map(|check| {
-        let details = lines(&[("The last attempt failed", shown(&check.error))]);
-        format!(
-            "Checking the audience: {} rows so far.\n{details}",
-            check.rows_processed
-        )
-    }));
-    paragraphs.extend(obstacles(detail).map(waiting));
-    paragraphs.extend(detail.waiting.iter().flat_map(faults));
+    paragraphs.extend(delays(detail));
     if let rows @ 1.. = detail.held_back {
         paragraphs.push(format!(
             "WhatsApp holds {rows} sent messages back until it has seen how the first recipients \
@@ -133,6 +141,41 @@ pub(super) fn text_with_note(detail: &BatchDetail, note: Option<String>) -> Stri
 /// Whether the batch cannot finish, because its list is not complete yet.
 pub(super) const fn awaits_rows(batch: &BatchSummary) -> bool {
     !batch.sealed && !matches!(batch.state, BatchState::Finished | BatchState::Cancelled)
+}
+
+/// Returns the paragraphs on what keeps the rows of a batch from being sent.
+fn delays(detail: &BatchDetail) -> Vec<String> {
+    let (batch, mut paragraphs) = (&detail.batch, Vec::new());
+    let instance = only_instance(batch);
+    if detail.expires_at.is_some() && detail.eta > detail.expires_at {
+        let expiry = shown_time(detail.expires_at);
+        paragraphs.push(format!(
+            "The time is too short to send everything: unsent messages expire at {expiry}.\n"
+        ));
+    }
+    let deleted = detail.deleted_instances.iter();
+    paragraphs.extend(deleted.map(|name| format!("The number {} was deleted.\n", shown(name))));
+    match &detail.template_change {
+        Some(change) => paragraphs.push(template_change(batch.id, change)),
+        None => paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance))),
+    }
+    paragraphs.extend(detail.audience_check.as_ref().map(|check| {
+        let details = lines(&[("The last attempt failed", shown(&check.error))]);
+        format!(
+            "Checking the audience: {} rows so far.\n{details}",
+            check.rows_processed
+        )
+    }));
+    paragraphs.extend(obstacles(detail).map(waiting));
+    paragraphs.extend(detail.waiting.iter().flat_map(faults));
+    paragraphs
+}
+
+fn only_instance(batch: &BatchSummary) -> Option<&str> {
+    match &batch.instances[..] {
+        [only] => Some(only.name.as_str()),
+        _ => None,
+    }
 }
 
 /// Whether a line tells a person something. A pipe gets all lines, because scripts search for them.

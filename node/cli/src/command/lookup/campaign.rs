@@ -1,4 +1,5 @@
-//! Finds a campaign. A name means the campaign with its retries, and an id exactly one of them.
+//! Finds the batches that a command acts on. A name means a campaign with its retries, and an id
+//! exactly one of them. This reads no rows, so that a pause by name does not wait for figures.
 
 use anyhow::{Result, bail};
 use zajil_contract::batches::{BatchSummary, ListBatches};

@@ -2,7 +2,9 @@
 
 use serde_json::json;
 
-use crate::audience_checks::{BUYERS, CLUB, change_group, fates, number, post, to_club, with_club};
+use crate::audience_checks::{
+    BUYERS, CLUB, SOON, change_group, fates, number, post, to_club, with_club,
+};
 use crate::audiences::{batch, filled, take};
 use crate::batches::upload;
 
@@ -12,7 +14,7 @@ fn list(people: &[u8]) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn group_is_deleted_only_after_its_batches() {
+async fn scheduled_batch_keeps_its_groups_from_being_deleted() {
     let server = with_club(2).await;
     let path = |group| format!("/contact-groups/{group}?clear=true");
     let name = async || {
@@ -23,7 +25,7 @@ async fn group_is_deleted_only_after_its_batches() {
             .data()
     };
     assert_eq!(server.delete(&path(CLUB)).await.status, 404);
-    let id = to_club(&server, json!({})).await;
+    let id = to_club(&server, json!({ "start_at": SOON })).await;
     name().await;
 
     for path in [path(CLUB), format!("/contact-groups/{BUYERS}")] {

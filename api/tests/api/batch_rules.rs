@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 use zajil_actors::directory::Permission;
 
+use crate::audience_checks::{fates, post};
+use crate::audiences::{batch, filled};
 use crate::batches::{draft, upload};
 use crate::support::{TestResponse, TestServer};
 
@@ -259,20 +261,40 @@ async fn group_is_copied_once_and_needs_both_permissions() {
     );
 }
 
-#[tokio::test]
-async fn start_in_the_past_is_never_silent() {
-    let server = TestServer::new().await;
-    let path = draft(&server).await;
-    let change = async |at: &str| server.call("PATCH", &path, json!({ "start_at": at })).await;
+#[tokio::test(start_paused = true)]
+async fn program_may_start_a_day_late_with_a_warning() {
+    let (server, list) = (TestServer::new().await, "phone\n+966501234561\n");
+    let (late, too_late) = ("2027-01-14T08:30:00Z", "2027-01-14T07:30:00Z");
+    let draft = filled(&server, batch("Hi"), list).await;
+    let ended = filled(&server, batch("Hi"), list).await;
+    post(&server, ended, "cancel", json!({})).await;
+    let retry = json!({ "reasons": ["cancelled"] });
 
-    assert_eq!(
-        change("2027-01-15T07:00:00Z").await.invalid_fields(),
-        ["start_at"]
-    );
-    assert_eq!(change("2027-01-15T07:59:00Z").await.status, 200);
-    let late = create(&server, "start_at", json!("2027-01-15T07:00:00Z")).await;
-    assert_eq!(late.invalid_fields(), ["start_at"]);
-    let made = create(&server, "start_at", json!("2027-01-15T07:59:00Z")).await;
+    for (method, path, mut body) in [
+        ("POST", "/batches".to_owned(), batch("Hi")),
+        ("PATCH", format!("/batches/{draft}"), json!({})),
+        ("POST", format!("/batches/{ended}/retry"), retry),
+    ] {
+        body["start_at"] = json!(too_late);
+        let refused = server.call(method, &path, body.clone()).await;
+        body["start_at"] = json!(late);
+        let of_person = server.dashboard(method, &path, body.clone()).await;
+        let made = server.call(method, &path, body).await;
+
+        assert_eq!(refused.invalid_fields(), ["start_at"], "{path}");
+        assert_eq!(of_person.invalid_fields(), ["start_at"], "{path}");
+        assert!(made.has_cause("starts_at_once"), "{}", made.text);
+    }
+    assert_eq!(fates(&server, draft).await, ["61 sent"]);
+}
+
+#[tokio::test]
+async fn person_may_start_a_few_minutes_late() {
+    let (server, mut body) = (TestServer::new().await, batch("Hi"));
+    body["start_at"] = json!("2027-01-15T07:59:00Z");
+
+    let made = server.dashboard("POST", "/batches", body).await;
+
     assert!(made.has_cause("starts_at_once"), "{}", made.text);
 }
 

@@ -100,3 +100,17 @@ async fn column_cannot_be_deleted() {
 
     assert!(refused.has_cause("column_deletion_awaits_upgrade"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn draft_keeps_its_group() {
+    let tasks = Tasks::new();
+    let (server, mut new) = (beside_absent_node(&tasks).await, batch("Hi"));
+    let name = json!({ "name": "Buyers" });
+    server.call("PUT", "/contact-groups/6", name).await;
+    new["exclude"] = json!({ "group_id": 6 });
+    server.post("/batches", new).await.data();
+
+    let refused = server.delete("/contact-groups/6").await;
+
+    assert!(refused.has_cause("group_in_use"), "{}", refused.text);
+}

@@ -14,7 +14,13 @@ use crate::support::{self, OPERATOR, TestResponse, TestServer, request, send_req
 const PASSWORD: &str = "correct horse";
 
 impl TestServer {
-    async fn call_as(&self, token: &str, method: &str, path: &str, body: Value) -> TestResponse {
+    pub(crate) async fn call_as(
+        &self,
+        token: &str,
+        method: &str,
+        path: &str,
+        body: Value,
+    ) -> TestResponse {
         let request = request(method, &format!("/api/v1/dashboard{path}"))
             .header("authorization", format!("Bearer {token}"));
         self.send(request.body(support::json(&body)).unwrap()).await
@@ -38,7 +44,7 @@ impl TestServer {
     }
 
     /// Creates the user `ROLE@x`. Returns their path and the token of a session.
-    async fn user(&self, role: &str) -> (String, String) {
+    pub(crate) async fn user(&self, role: &str) -> (String, String) {
         let email = format!("{role}@x");
         let body = json!({ "email": email, "password": PASSWORD, "role": role });
         let id = self.dashboard("POST", "/users", body).await.data()["id"].take();

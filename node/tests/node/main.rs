@@ -2,6 +2,7 @@
 
 mod audiences;
 mod backup;
+mod campaign_results;
 #[cfg(feature = "cluster")]
 mod cluster_init;
 mod command_line;

@@ -245,6 +245,21 @@ async fn review_names_a_column_of_answers_and_the_sender_chooses() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn sender_is_offered_the_values_of_a_chosen_column() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let contact = json!({ "phone_number": "+966501110001", "columns": { "City": "Abha" } });
+    api(&scenario, "POST", "/contacts", contact).await;
+    let draft = prepare(&user, "step=recipients&source=all_contacts").await;
+
+    let choice = "step=recipients&source=all_contacts&filter.0.column=City";
+    let page = user.post(&draft, choice).await.text();
+
+    assert_has(&page, "value=\"Abha\"");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn filter_without_a_value_does_not_select_everybody() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;

@@ -98,8 +98,8 @@ pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answ
 /// Returns `None` if the first batch or a retry has an instance that the caller may not use.
 pub(crate) async fn find_retried(caller: &Caller, record: &BatchRecord) -> Answer<Option<Retried>> {
     let retried = caller.batches().retried(record).await?;
-    let mut members = retried.retries.iter().chain([&retried.first]);
-    let is_allowed = members.all(|batch| may_use(caller, batch));
+    let is_usable = |batch| may_use(caller, batch);
+    let is_allowed = is_usable(&retried.first) && retried.retries.iter().all(is_usable);
     Ok(is_allowed.then_some(retried))
 }
 

@@ -15,7 +15,7 @@ fn line<'t>(text: &'t str, word: &str) -> &'t str {
 /// which has sent two of them. A follow-up has sent the third.
 fn mended(shop: &Shop) -> [String; 2] {
     let list = "phone,seat\n+966501234561,1\n+966501234562,2\n+966501234563,3\n";
-    std::fs::write(shop.path().join("sale.csv"), list).unwrap();
+    std::fs::write(shop.path().join("sale.csv"), list).expect("it is writable");
     let first = shop.json(&format!("{SEND} sale.csv --draft"))["id"].to_string();
     shop.json("campaign cancel sale");
     shop.json(&format!(

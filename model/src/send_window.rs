@@ -2,7 +2,7 @@
 //! the next one to send.
 //!
 //! The owner of a [`SendWindow`] adds messages in the order of acceptance, and takes the next one
-//! whenever pacing and session allow it. Four rules determine which message is next:
+//! whenever pacing and session allow it. Five rules determine which message is next:
 //!
 //! - **Order.** The messages of one recipient and lane (priority class) form a queue. Only the
 //!   first message of this queue can be sent. The next one follows after [`SendWindow::complete`].
@@ -14,6 +14,7 @@
 //! - **Pause.** The messages of a paused queue are not sent, do not expire and block no others.
 //!   When the queue resumes, its messages join the ends of their recipients' queues, in their
 //!   previous order.
+//! - **Hold.** A row that is [set aside](SendWindow::set_aside) blocks no row of another batch.
 //!
 //! Adding a message and taking the next one usually take constant time. Pausing a queue and
 //! removing many messages scan the whole window.
@@ -27,6 +28,7 @@ use crate::id::{BatchId, MessageId};
 use crate::message::{Lane, Queue};
 use crate::time::Timestamp;
 
+mod aside;
 mod lane_priority;
 mod queues;
 mod recipient_queues;
@@ -43,6 +45,10 @@ pub use size::{
 use queues::Queues;
 use recipient_queues::{RecipientKey, RecipientQueues, SlotIndex, SlotState};
 use sorted_slots::SortedSlots;
+
+/// Retries are sorted below this key, and new messages far above it. Between them are the rows that
+/// were set aside, by their ids, which have 53 bits.
+const FIRST_ASIDE_ORDER: u64 = 1 << 62;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WindowEntry<T> {
@@ -103,6 +109,10 @@ pub struct SendWindow<T> {
     recipients: RecipientQueues<T>,
     queues: Queues,
     delayed: BTreeSet<(Timestamp, SlotIndex)>,
+    /// The rows that have stepped out of each recipient's queue, in their order.
+    aside: FxHashMap<(Lane, RecipientKey), Vec<SlotIndex>>,
+    /// The queue whose last turn went to a row that was set aside.
+    unused_turn: Option<Queue>,
     /// All waiting messages except those of paused queues, by expiry and order.
     expiries: SortedSlots<(Timestamp, u64)>,
     bytes: usize,
@@ -125,10 +135,12 @@ impl<T> SendWindow<T> {
             recipients: RecipientQueues::default(),
             queues: Queues::default(),
             delayed: BTreeSet::new(),
+            aside: FxHashMap::default(),
+            unused_turn: None,
             expiries: SortedSlots::default(),
             bytes: 0,
             now: Timestamp::default(),
-            orders: (1 << 63, (1 << 63) - 1),
+            orders: (1 << 63, FIRST_ASIDE_ORDER - 1),
         }
     }
 
@@ -157,6 +169,7 @@ impl<T> SendWindow<T> {
         if self.entries.is_empty() && self.recipients.capacity() > KEPT_CAPACITY {
             self.entries = FxHashMap::default();
             self.recipients = RecipientQueues::default();
+            self.aside = FxHashMap::default();
             self.expiries = SortedSlots::default();
             self.queues.free_unused();
         }
@@ -168,7 +181,10 @@ impl<T> SendWindow<T> {
             return Some(Dequeued::Expired(expired));
         }
         self.release_due();
-        let at = self.queues.next_ready()?;
+        let unused_turn = self.unused_turn.take();
+        let at = unused_turn
+            .and_then(|queue| self.queues.ready_of(queue).next())
+            .or_else(|| self.queues.next_ready())?;
         Some(self.begin_flight(at))
     }
 
@@ -234,14 +250,18 @@ impl<T> SendWindow<T> {
     /// in the window is added at the end of its queue. Returns `false` and changes nothing if the
     /// message is waiting already.
     pub fn retry(&mut self, entry: WindowEntry<T>, now: Timestamp) -> bool {
+        let order = self.orders.1;
+        self.orders.1 -= 1;
+        self.put_back(entry, order, now)
+    }
+
+    fn put_back(&mut self, entry: WindowEntry<T>, order: u64, now: Timestamp) -> bool {
         self.set_time(now);
         let Some(EntryState::InFlight(lane, recipient)) = self.entries.get(&entry.id) else {
             return self.push(entry, now);
         };
         let first = self.recipients.release(*lane, recipient);
         let steps_aside = entry.is_unordered || self.queues.is_paused(entry.queue);
-        let order = self.orders.1;
-        self.orders.1 -= 1;
         self.add(entry, order, true);
         if let (Some(first), true) = (first, steps_aside) {
             self.mark_ready(first);
@@ -326,7 +346,7 @@ impl<T> SendWindow<T> {
 
     /// Passes the data of a waiting message to `change`. If that returns `true`, the message is due
     /// now. It goes to the end of its queue, so that such messages leave in the order of the calls,
-    /// and keeps its place among those to its recipient.
+    /// and keeps its place among those to its recipient. A row that was set aside keeps both places.
     pub fn hasten(&mut self, id: MessageId, now: Timestamp, change: impl FnOnce(&mut T) -> bool) {
         self.set_time(now);
         let Some(&EntryState::Waiting(at)) = self.entries.get(&id) else {
@@ -335,6 +355,9 @@ impl<T> SendWindow<T> {
         let slot = self.recipients.slot_mut(at);
         if !change(&mut slot.entry.item) {
             return;
+        }
+        if slot.state.is_aside() {
+            return self.rejoin(at);
         }
         let was_due = std::mem::replace(&mut slot.entry.not_before, now);
         if slot.state == SlotState::Delayed {
@@ -418,9 +441,9 @@ impl<T> SendWindow<T> {
             None => BlockedBy::Absent,
             Some(EntryState::InFlight(..)) => BlockedBy::InFlight,
             Some(&EntryState::Waiting(at)) => match self.recipients.slot(at).state {
-                SlotState::Blocked => BlockedBy::Order,
+                SlotState::Blocked | SlotState::BehindAside => BlockedBy::Order,
                 SlotState::Ready => BlockedBy::Ready,
-                SlotState::Delayed => BlockedBy::NotBefore,
+                SlotState::Delayed | SlotState::Aside => BlockedBy::NotBefore,
                 SlotState::Paused => BlockedBy::Paused,
             },
         }

@@ -23,6 +23,7 @@ mod daily_limit;
 mod edited_templates;
 mod faults;
 mod full_disk;
+mod held_rows;
 mod identity;
 mod languages;
 mod listing;

@@ -26,6 +26,7 @@ use meta::{Fault, Meta};
 pub(crate) mod business;
 mod callbacks;
 pub(crate) mod days;
+pub(crate) mod held;
 pub(crate) mod meta;
 pub(crate) mod people;
 

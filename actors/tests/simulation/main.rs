@@ -218,6 +218,14 @@ fn campaign_goes_on_when_the_faults_of_meta_have_ended() {
 }
 
 #[test]
+fn campaign_goes_on_beside_one_that_is_held() {
+    let (first, count) = seeds();
+    for seed in first..first + count.div_ceil(3 * SEEDS_PER_CAMPAIGN) {
+        campaign::held::run(seed).unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+    }
+}
+
+#[test]
 fn campaign_keeps_its_sending_hours_for_days() {
     let (first, count) = seeds();
     for seed in first..first + count.div_ceil(3 * SEEDS_PER_CAMPAIGN) {

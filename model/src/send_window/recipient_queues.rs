@@ -37,6 +37,16 @@ pub(super) enum SlotState {
     Delayed,
     /// In no recipient's queue, because the lane or batch part of the message is paused.
     Paused,
+    /// In no recipient's queue, because a hold keeps it back until it is due.
+    Aside,
+    /// In no recipient's queue, because it follows a row of its own queue that is set aside.
+    BehindAside,
+}
+
+impl SlotState {
+    pub(super) const fn is_aside(self) -> bool {
+        matches!(self, Self::Aside | Self::BehindAside)
+    }
 }
 
 #[derive(Debug)]
@@ -216,7 +226,11 @@ impl<T> RecipientQueues<T> {
         first
     }
 
-    fn queue_of(&self, at: SlotIndex) -> (Lane, RecipientKey) {
+    pub(super) fn first(&self, (lane, recipient): &(Lane, RecipientKey)) -> Option<SlotIndex> {
+        self.queues[*lane as usize].get(recipient)?.first
+    }
+
+    pub(super) fn queue_of(&self, at: SlotIndex) -> (Lane, RecipientKey) {
         let entry = &self.slot(at).entry;
         (entry.queue.lane(), entry.recipient_key())
     }

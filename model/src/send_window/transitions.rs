@@ -48,6 +48,9 @@ impl<T> SendWindow<T> {
 
     /// Adds a message to the queue of its recipient.
     pub(super) fn enqueue(&mut self, at: SlotIndex, head: bool) {
+        if !head && !self.follows_aside(at) {
+            self.rejoin(at);
+        }
         let slot = self.recipients.slot(at);
         self.expiries
             .insert((slot.entry.expires_at, slot.order), at);
@@ -60,19 +63,39 @@ impl<T> SendWindow<T> {
     pub(super) fn remove_from_queue(&mut self, at: SlotIndex, in_flight: bool) {
         let slot = self.recipients.slot(at);
         self.expiries.remove((slot.entry.expires_at, slot.order));
-        match slot.state {
-            SlotState::Ready => self.queues.remove_ready(slot.entry.queue, slot.order),
-            SlotState::Delayed => drop(self.delayed.remove(&(slot.entry.not_before, at))),
-            SlotState::Blocked | SlotState::Paused => {}
+        if slot.state.is_aside() {
+            self.rejoin(at);
         }
+        self.mark_blocked(at);
         if let Some(first) = self.recipients.dequeue(at, in_flight) {
             self.mark_ready(first);
         }
     }
 
+    /// Ends the readiness or the delay of a message that is not paused. A row that was set aside is
+    /// due from now on, so that it cannot make others wait in its recipient's queue.
+    pub(super) fn mark_blocked(&mut self, at: SlotIndex) {
+        let slot = self.recipients.slot_mut(at);
+        match std::mem::replace(&mut slot.state, SlotState::Blocked) {
+            SlotState::Ready => self.queues.remove_ready(slot.entry.queue, slot.order),
+            SlotState::Delayed => drop(self.delayed.remove(&(slot.entry.not_before, at))),
+            SlotState::Aside => {
+                let due = std::mem::replace(&mut slot.entry.not_before, self.now);
+                self.delayed.remove(&(due, at));
+            }
+            SlotState::Blocked | SlotState::BehindAside | SlotState::Paused => {}
+        }
+    }
+
     /// Marks the first message of a recipient's queue as ready, or as delayed until it is due. No
     /// message of that queue may be in flight.
-    pub(super) fn mark_ready(&mut self, at: SlotIndex) {
+    pub(super) fn mark_ready(&mut self, mut at: SlotIndex) {
+        while self.follows_aside(at) {
+            let Some(next) = self.move_aside(at, SlotState::BehindAside) else {
+                return;
+            };
+            at = next;
+        }
         let slot = self.recipients.slot_mut(at);
         if slot.entry.not_before > self.now {
             slot.state = SlotState::Delayed;
@@ -109,7 +132,11 @@ impl<T> SendWindow<T> {
             && due <= self.now
         {
             self.delayed.pop_first();
-            self.mark_ready(at);
+            if self.recipients.slot(at).state.is_aside() {
+                self.rejoin(at);
+            } else {
+                self.mark_ready(at);
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ use zajil_model::message::Queue;
 use zajil_model::send_window::{BlockedBy, Dequeued, KEPT_CAPACITY, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
 
+mod aside;
 mod reference;
 
 use reference::{PARTS, Reference, Waiting};

@@ -190,7 +190,8 @@ impl Faults {
     /// Notes that a hold delays a message. It comes back at the end of the delay, unless it was
     /// cancelled or has expired.
     pub(super) fn watch_delay(&self, hold: &Hold, delayed: Delayed, now: Timestamp) {
-        let (Delayed::InQueue(until) | Delayed::InSchedule(until)) = delayed;
+        let (Delayed::InQueue(until) | Delayed::Aside(until) | Delayed::InSchedule(until)) =
+            delayed;
         if is_of_template(hold) {
             self.watch.lock().template.extend(Some(until), now);
         }

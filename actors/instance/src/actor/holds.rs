@@ -32,8 +32,11 @@ pub(super) struct ActiveHolds {
 /// Where a message waits for the end of a hold, or for the next check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Delayed {
-    /// Rows of a batch stay at the start of their queue.
+    /// Later messages to the same recipient wait too. This is for waits that are brief, or that
+    /// concern those messages as well.
     InQueue(Timestamp),
+    /// Rows of a batch stay in memory, and let the rows of other batches pass.
+    Aside(Timestamp),
     /// Single messages go back to the schedule. So they do not block other messages, even if many
     /// of them wait.
     InSchedule(Timestamp),
@@ -147,9 +150,7 @@ impl InstanceState {
 impl Delayed {
     pub(super) fn new(queue: Queue, until: Timestamp, now: Timestamp) -> Self {
         match queue {
-            Queue::Part(_) | Queue::Cohort(..) => {
-                Self::InQueue(until.min(now + ROW_CHECK_INTERVAL))
-            }
+            Queue::Part(_) | Queue::Cohort(..) => Self::Aside(until.min(now + ROW_CHECK_INTERVAL)),
             Queue::High | Queue::Normal => {
                 // All are checked at the same times, so that they come back in their order.
                 let step = MESSAGE_CHECK_INTERVAL.as_secs() as i64;

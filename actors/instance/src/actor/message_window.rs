@@ -140,6 +140,10 @@ impl MessageWindow {
         self.window.retry(entry, now);
     }
 
+    pub(super) fn set_aside(&mut self, entry: WindowEntry<QueuedMessage>, now: Timestamp) {
+        self.window.set_aside(entry, now);
+    }
+
     pub(super) fn hasten(
         &mut self,
         id: MessageId,

@@ -317,7 +317,8 @@ impl InstanceState {
         now: Timestamp,
     ) -> Delayed {
         let has_place = COUNTS.iter().any(|count| self.has_taken(*count, ready.id));
-        if !has_place && self.window.len_of(ready.queue) > MAX_WAITING_SINGLES {
+        let is_row = ready.queue.batch().is_some();
+        if is_row || (!has_place && self.window.len_of(ready.queue) > MAX_WAITING_SINGLES) {
             Delayed::new(ready.queue, now + RETRY_DELAY, now)
         } else {
             Delayed::InQueue(now + RETRY_DELAY)

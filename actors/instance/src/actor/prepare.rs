@@ -16,7 +16,7 @@ use crate::actor::InstanceState;
 use crate::actor::holds::Delayed;
 use crate::actor::message_window::QueuedMessage;
 use crate::actor::outbox::{PreparedMessage, RETRY_DELAY};
-use crate::actor::places::NextTurn;
+use crate::actor::places::{self, NextTurn};
 
 impl InstanceState {
     /// Takes messages that are due soon from the send window, and records their attempts.
@@ -220,6 +220,7 @@ impl InstanceState {
                 }
                 delayed
             }
+            (Cause::Clock, _) => Delayed::InQueue(now + places::RETRY_DELAY),
             (Cause::Callbacks, _) => {
                 Delayed::new(ready.queue, self.faults.next_check(&ready, now), now)
             }
@@ -251,6 +252,11 @@ impl InstanceState {
                 ready.not_before = until;
                 ready.item.is_delayed = true;
                 self.window.retry(ready, now);
+            }
+            Delayed::Aside(until) => {
+                ready.not_before = until;
+                ready.item.is_delayed = true;
+                self.window.set_aside(ready, now);
             }
             Delayed::InSchedule(until) => {
                 self.window.complete(ready.id);

@@ -23,7 +23,12 @@ type Run = (u64, &'static str, &'static str);
 
 impl World {
     /// Starts a batch whose fallback is `ar`, while the channel pauses one language for an hour.
-    async fn start_with_paused(&self, paused: &str, rules: BatchRules, runs: &[Run]) -> BatchId {
+    pub(super) async fn start_with_paused(
+        &self,
+        paused: &str,
+        rules: BatchRules,
+        runs: &[Run],
+    ) -> BatchId {
         let mut new = self.offer_batch();
         let chosen = new.text.channel_template.as_mut().unwrap();
         let mut template = chosen.template.clone();

@@ -37,7 +37,7 @@ async fn campaign(need: CallbackNeed) -> (World, BatchId) {
 impl World {
     /// Stops the engine, and starts another after this many seconds. A kill leaves the same record
     /// of the uptime, because a node writes none when it stops.
-    async fn be_down_for(&mut self, time: u64) {
+    pub(super) async fn be_down_for(&mut self, time: u64) {
         self.engine.drain(Duration::from_secs(5)).await;
         seconds(time).await;
         self.crash_and_restart().await;

@@ -11,6 +11,7 @@ use zajil_model::address::Address;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::message::Purpose;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_tasks::{SpawnBoxed as _, boxed};
@@ -69,6 +70,8 @@ pub(crate) struct Meta {
     wire: Wire,
     oracle: Arc<Oracle>,
     pub(crate) fault: Mutex<Option<Fault>>,
+    /// Whether marketing is refused with a hold that outlasts the run.
+    pub(super) refuses_marketing: Mutex<bool>,
     /// Recipients, with the time by the wall clock of the node.
     pub(crate) submitted: Mutex<Vec<(String, Timestamp)>>,
     pub(crate) delivered: Mutex<BTreeSet<MessageId>>,
@@ -89,6 +92,7 @@ impl Meta {
             wire,
             oracle,
             fault: Mutex::default(),
+            refuses_marketing: Mutex::default(),
             submitted: Mutex::default(),
             delivered: Mutex::default(),
             failed: Mutex::default(),
@@ -134,6 +138,10 @@ impl Meta {
             TransportEvent::Acked { wa_id, at },
             TransportEvent::Ambiguous { wa_id, at },
         );
+        if outbound.purpose == Purpose::Marketing && *self.refuses_marketing.lock() {
+            let (scope, seconds) = (HoldScope::Marketing, 6 * 3_600);
+            return Some(refused(Refusal::Hold { scope, seconds }));
+        }
         let fault = *self.fault.lock();
         let (response, fails) = match fault {
             None => (acked, false),

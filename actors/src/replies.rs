@@ -13,6 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_model::reply::ReplyState;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
@@ -30,7 +31,7 @@ mod check;
 mod recent;
 mod refresh;
 
-pub use recent::{Conversation, ReplyState};
+pub use recent::Conversation;
 
 /// Stretches that a node keeps. Each takes up to 1 MiB.
 const MAX_STRETCHES: usize = 200;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors::batch::BatchError;
 use zajil_actors::inbound::InboundRecord;
-use zajil_actors::replies::{self, Conversation, ReplyQuery, WaitingReplies};
+use zajil_actors::replies::{Conversation, ReplyQuery, WaitingReplies};
 use zajil_contract::page::PageSize;
 use zajil_contract::replies::{
     CountReplies, DismissReply, ListReplies, RecentReplies, RecentReply, RepliedBatch, ReplyCounts,
@@ -128,7 +128,9 @@ async fn show_reply(
     conversation: Conversation,
     record: InboundRecord,
 ) -> Answer<RecentReply> {
-    use replies::ReplyState::{Delivered, Dismissed, Gone, Sending, Sent, Tapped, Unanswered};
+    use zajil_model::reply::ReplyState::{
+        Delivered, Dismissed, Gone, Sending, Sent, Tapped, Unanswered,
+    };
     let addresses = caller
         .identity()
         .of_sender(caller.account, &record.message.sender)

@@ -48,6 +48,7 @@ pub mod problem;
 pub mod quota;
 pub mod refusal;
 pub mod replay_filter;
+pub mod reply;
 pub mod restore;
 pub mod results;
 pub mod retry;

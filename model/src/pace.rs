@@ -10,6 +10,7 @@ mod callback_brake;
 mod daily_cap;
 mod lost_answers;
 mod prepare;
+mod takeover;
 mod token_bucket;
 
 pub use callback_brake::CallbackBrake;
@@ -19,6 +20,7 @@ pub use prepare::{
     APPEND_ALIGNMENT, GATHER_TIME, MAX_PREPARE_LEAD, MIN_PREPARE_LEAD, PrepareLead, align_append,
     may_append_early, messages_to_prepare, next_unprepared_in, prepare_at,
 };
+pub use takeover::silent_from;
 pub use token_bucket::{
     MIN_FACTOR, MIN_THROTTLE_WAIT, Pacer, PacerHandover, RECOVERY, RECOVERY_PER_ACK, RECOVERY_STEP,
     SUBMIT_TICK, THROTTLE_FACTOR,

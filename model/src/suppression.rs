@@ -211,6 +211,17 @@ mod tests {
     }
 
     #[test]
+    fn lift_is_outdated_only_by_a_wider_stop() {
+        use OptOutScope::{All, Marketing};
+        let stopped = |scope| wish(Wish::Stop(scope), 1);
+
+        assert!(stopped(Marketing).outdates_lift(None));
+        assert!(stopped(All).outdates_lift(Some(Marketing)));
+        assert!(!stopped(Marketing).outdates_lift(Some(Marketing)));
+        assert!(!Consent::default().outdates_lift(None));
+    }
+
+    #[test]
     fn message_for_opted_out_recipient_is_not_cleared() {
         let out = person("+966501234567");
         let mut suppressions = Suppressions::new();

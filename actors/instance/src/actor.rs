@@ -30,6 +30,7 @@ use tokio::sync::Mutex;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::late_errors::LateErrors;
+use zajil_model::pace::silent_from;
 use zajil_model::time::{Mono, Timestamp};
 
 use crate::actor::actor_context::ActorContext;
@@ -267,8 +268,8 @@ impl Actor for InstanceActor {
         if let Some(arrived) = arrived {
             let me = &state.me;
             let since = me.context.node.store.silent_since(me.id());
-            let arrived = arrived.with_silence(since, me.now(), me.mono());
-            state.outbox.resume(arrived, mono);
+            let silent_from = silent_from(arrived.at, since, me.now(), me.mono());
+            state.outbox.resume(arrived, silent_from, mono);
         }
         let _main = self.context.node.runtimes.main.enter();
         state.start(parts);

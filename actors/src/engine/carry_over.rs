@@ -50,8 +50,8 @@ impl Engine {
         Ok(CarriedOver::default())
     }
 
-    /// Carried events come behind the newer ones of this store. So the lift of an opt-out could follow
-    /// the person's next STOP, and make another system subscribe them again.
+    /// Carried events come behind the newer ones of this store, so the lift of an opt-out could
+    /// follow the person's next STOP.
     async fn without_outdated_lifts(
         &self,
         account: AccountId,
@@ -66,7 +66,7 @@ impl Engine {
                     remaining,
                     ..
                 },
-            )) => opt_outs.consent(&recipient).scope() <= remaining,
+            )) => !opt_outs.consent(&recipient).outdates_lift(remaining),
             _ => true,
         });
         Ok(events)

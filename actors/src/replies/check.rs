@@ -4,13 +4,11 @@
 use parking_lot::Mutex;
 use zajil_model::id::AccountId;
 use zajil_model::inbound::InboundMessage;
-use zajil_model::lifecycle::Status;
-use zajil_model::message::Purpose;
-use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
+use zajil_model::reply::{Question, ReplyState};
+use zajil_storage::{ListFilter, ListRequest, StoreError};
 
 use super::Replies;
-use super::recent::{Conversation, RecentReplies, ReplyState};
+use super::recent::{Conversation, RecentReplies};
 use crate::directory::DirectoryError;
 use crate::inbound::{self, InboundRecord};
 use crate::rows::read_all;
@@ -87,7 +85,13 @@ impl Replies {
                 && record.id > conversation.latest
                 && conversation.instances.contains(&record.instance)
         });
-        let tapped_at = taps.map(|tap| tap.received_at).min();
+        let question = Question {
+            id: conversation.latest,
+            open_until: conversation
+                .window
+                .map(|length| conversation.written_at + length),
+            tapped_at: taps.map(|tap| tap.received_at).min(),
+        };
         let mut state = ReplyState::Unanswered;
         for address in addresses {
             let filter = ListFilter {
@@ -96,7 +100,8 @@ impl Replies {
             };
             let request = ListRequest::new(filter, None, SEARCHED_MESSAGES);
             for sent in self.node.queries.list(request).await?.messages {
-                state = state.max(state_after(&sent, conversation, tapped_at));
+                let (chunk, status) = (&sent.chunk, sent.state.status);
+                state = state.max(question.state_after(chunk, sent.message(), status));
             }
         }
         Ok(state)
@@ -115,33 +120,4 @@ fn is_echoed_answer(record: &InboundRecord, conversation: &Conversation) -> bool
         && !others.contains(&&*message.kind)
         && conversation.instances.contains(&record.instance)
         && (message.at, record.id) > (conversation.written_at, conversation.latest)
-}
-
-/// While a free text is possible, a template is taken for a notification, such as a login code.
-///
-/// `tapped_at` is the time of the person's first tap since the question. A later message may be a
-/// bot's answer to that tap, so it counts only if it says that its author has seen the question.
-fn state_after(
-    sent: &MessageRecord,
-    conversation: &Conversation,
-    tapped_at: Option<Timestamp>,
-) -> ReplyState {
-    let message = sent.message();
-    let has_seen_question = match message.last_seen {
-        Some(seen) => seen >= conversation.latest,
-        None => tapped_at.is_none_or(|tapped| sent.chunk.created_at < tapped),
-    };
-    let is_answer = sent.chunk.batch().is_none()
-        && has_seen_question
-        && match message.payload.kind() {
-            "template" => !conversation.was_open(sent.chunk.created_at),
-            "edit" => false,
-            _ => matches!(message.purpose, None | Some(Purpose::Service)),
-        };
-    match sent.state.status {
-        Status::Delivered | Status::Read if is_answer => ReplyState::Delivered,
-        Status::Sent if is_answer => ReplyState::Sent,
-        status if is_answer && !status.is_settled() => ReplyState::Sending,
-        _ => ReplyState::Unanswered,
-    }
 }

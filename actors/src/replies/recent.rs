@@ -8,6 +8,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::opt_out::StopWords;
+use zajil_model::reply::ReplyState;
 use zajil_model::suppression::{OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 
@@ -27,22 +28,6 @@ const LEADING: usize = 20;
 
 /// The others are checked in turn, so that their number does not delay the next refresh.
 const TURNS_A_SECOND: usize = 4;
-
-/// Of several answers, the one with the greatest state counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ReplyState {
-    Unanswered,
-    /// The answer has not left yet.
-    Sending,
-    /// The answer may still fail.
-    Sent,
-    Delivered,
-    Dismissed,
-    /// The person has only tapped buttons, which needs no answer.
-    Tapped,
-    /// The instance is deleted, so the reply is not listed.
-    Gone,
-}
 
 /// A person, with their latest message that asks for an answer. A tap counts only if the person has
 /// written nothing else, so that it hides no question.
@@ -202,12 +187,6 @@ impl Conversation {
 
     pub fn is_open(&self, now: Timestamp) -> bool {
         self.open_until().is_none_or(|until| now < until)
-    }
-
-    /// Whether the window of the latest question was open at a time, whatever was tapped since.
-    pub(super) fn was_open(&self, at: Timestamp) -> bool {
-        self.window
-            .is_none_or(|length| at < self.written_at + length)
     }
 
     pub(super) fn is_unanswered(&self) -> bool {

@@ -77,6 +77,12 @@ impl Consent {
         self.person.scope().max(self.account.scope())
     }
 
+    /// Whether more is stopped now than `remaining`, which an earlier lift of an opt-out had left.
+    /// News of that lift would make another system subscribe the person again.
+    pub fn outdates_lift(self, remaining: Option<OptOutScope>) -> bool {
+        self.scope() > remaining
+    }
+
     /// Returns the time of the possible opt-out that waits for a decision. A later STOP or START of
     /// the person is one, and nothing is left to decide while all messages are stopped.
     pub fn undecided_since(self) -> Option<Timestamp> {

@@ -3,18 +3,13 @@
 //! After a crash there is no such state. The first interval then counts from the last record in the
 //! log of the shard, or from the takeover if the former owner may have sent after that record.
 
-use std::time::Duration;
-
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::pace::PacerHandover;
 use zajil_model::shard_group::ShardGroup;
-use zajil_model::time::{Mono, Timestamp};
-
-/// Difference between the clocks of two nodes up to which rate limits hold (P5).
-const CLOCK_TOLERANCE: Duration = Duration::from_millis(200);
+use zajil_model::time::Mono;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceHandover {
@@ -42,21 +37,6 @@ struct AcquiredShard {
     paces: FxHashMap<InstanceId, PacerHandover>,
     /// Instances that have had an actor in this epoch.
     started: FxHashSet<InstanceId>,
-}
-
-impl ReceivedHandover {
-    /// Adds the time since which former owners were silent according to their log.
-    pub(crate) fn with_silence(
-        mut self,
-        since: Option<Timestamp>,
-        now: Timestamp,
-        mono: Mono,
-    ) -> Self {
-        if let (None, Some(since)) = (self.pace, since) {
-            self.at = self.at.min(mono - now.since(since + CLOCK_TOLERANCE));
-        }
-        self
-    }
 }
 
 impl ReceivedHandovers {

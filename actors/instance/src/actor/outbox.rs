@@ -95,10 +95,10 @@ impl Outbox {
     }
 
     /// Continues the pacing of the former owner.
-    pub(super) fn resume(&mut self, received: ReceivedHandover, mono: Mono) {
+    pub(super) fn resume(&mut self, received: ReceivedHandover, silent_from: Mono, mono: Mono) {
         match &received.pace {
             Some(pace) => self.pace.resume(pace, received.at),
-            None => self.pace.credit_silence(received.at, mono),
+            None => self.pace.credit_silence(silent_from, mono),
         }
     }
 

@@ -25,6 +25,7 @@ use crate::runtime::context::NodeContext;
 use read::ReadLock;
 use shared_read::SharedReads;
 
+mod affected;
 mod announced;
 mod change;
 mod news;
@@ -32,6 +33,8 @@ pub(crate) mod read;
 mod senders;
 mod shared_read;
 mod simulated;
+
+pub use affected::TemplateChange;
 
 /// Minimum time between two reads in the background that a node asks for with the same cause. Every
 /// message of a batch may give that cause.

@@ -19,7 +19,6 @@ use crate::error::Answer;
 use crate::instances::lookup::{find, find_in_field, instances_of};
 use crate::router::Router;
 
-mod affected;
 mod change;
 pub(crate) mod lookup;
 pub(crate) mod shared;

@@ -25,11 +25,8 @@ impl ChannelTemplates {
     }
 
     /// Returns the template after the change, unless it is deleted.
-    ///
-    /// # Errors
-    /// The channel refuses the change. If it cannot be reached, it may have made the change.
     #[boxed]
-    pub async fn change(
+    pub(super) async fn change(
         &self,
         instance: &Arc<Instance>,
         mut command: TemplateCommand,

@@ -11,12 +11,11 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 
-use super::affected::AffectedBatches;
 use super::lookup::unknown_language;
 use super::{show_channel_template, stop_buttons};
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
-use crate::instances::lookup::find_in_field;
+use crate::instances::lookup::{find_in_field, instances_of};
 use crate::state::ApiState;
 
 pub(super) async fn unpause_channel_template(
@@ -69,10 +68,11 @@ pub(super) async fn apply(
         return Err(obstacle.into());
     }
     let [name, language] = <[&str; 2]>::from(command.name_and_language()).map(str::to_owned);
-    let affected = AffectedBatches::find(caller, instance, &command).await?;
+    let (templates, usable) = (caller.channel_templates(), instances_of(caller).await?);
+    let change = templates.plan_change(instance, &usable, command).await?;
     caller.intends(None, name.clone()).await?;
-    let warning = affected.warning(&command);
-    let changed = Box::pin(affected.change(caller, instance, command, files)).await;
+    let warning = change.warning();
+    let changed = templates.make_change(change, files).await;
     let changed = changed.map_err(|error| caller.doubting(error))?;
     caller.changed(name, Some(language));
     caller.warn(warning);

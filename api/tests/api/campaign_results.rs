@@ -61,7 +61,7 @@ async fn limited_key_sees_no_retry_of_another_number() {
     let server = TestServer::new().await;
     let first = filled(&server, batch("Hi"), GUESTS).await;
     let own = post(&server, first, "cancel", json!({})).await.data();
-    let second = json!({ "name": "second", "transport": "simulator" });
+    let second = json!({ "instance_name": "second", "transport": "simulator" });
     server.dashboard("POST", "/instances", second).await.data();
     let retry = json!({ "reasons": ["cancelled"], "instances": ["second"] });
     let retry = post(&server, first, "retry", retry).await.data()["id"].take();

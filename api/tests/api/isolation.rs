@@ -56,7 +56,7 @@ async fn ids_of_other_accounts_are_unknown_on_every_route() {
             "messages" => &message,
             "contacts" => &contact,
             "templates" => &template,
-            "batches" => &batch,
+            "batches" | "overview" => &batch,
             "instances" => &instance,
             "media" => &media,
             "webhooks" => &webhook,

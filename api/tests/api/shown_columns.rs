@@ -20,7 +20,7 @@ async fn with_patients() -> (TestServer, String) {
     );
     let imported = upload(&server, "/contacts/import?group_id=5", "text/csv", &list).await;
     let stored = json!(["National ID", "City", "Room", "Returning"]);
-    assert_eq!(imported.data()["columns"], stored, "{}", imported.text);
+    assert_eq!(imported.data()["contacts"]["columns"], stored);
     let key = server.new_key(server.account, &[Permission::SendMessage]);
     let key = key.await;
     (server, key)

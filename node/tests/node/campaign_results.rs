@@ -42,14 +42,14 @@ fn terminal_shows_retries_but_no_follow_ups() {
         for named in ["sale", &first, &retry] {
             for option in ["", "--follow"] {
                 let shown = screen(format!("show {named} {option}"));
-                assert!(shown.contains("1 cancelled"), "{shown}");
+                assert!(shown.contains("cancelled 1"), "{shown}");
                 assert!(shown.contains("Follow-ups have their own"), "{shown}");
             }
             let report = screen(format!("report {named}"));
             assert_eq!(report.matches(",cancelled,").count(), 1, "{report}");
         }
         let listed = screen("list".to_owned());
-        assert!(line(&listed, &first).contains("1 cancelled"), "{listed}");
+        assert!(line(&listed, &first).contains("cancelled 1"), "{listed}");
         assert!(!listed.contains(&retry), "{listed}");
     }
 }
@@ -71,7 +71,7 @@ fn scripts_keep_the_released_results() {
         assert_eq!(report.matches(",cancelled,").count(), cancelled);
     }
     let listed = shop.text("campaign list");
-    assert!(line(&listed, &first).contains("3 cancelled"), "{listed}");
+    assert!(line(&listed, &first).contains("cancelled 3"), "{listed}");
     assert!(listed.contains(&retry), "{listed}");
 }
 

@@ -19,6 +19,7 @@ use crate::batch::Batches;
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::directory::Directory;
 use crate::instance::Instances;
+use crate::media::MediaLibrary;
 use crate::runtime::EngineError;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
@@ -51,6 +52,7 @@ pub struct ChannelTemplates {
     management: ChannelManagement,
     instances: Instances,
     batches: Batches,
+    media: MediaLibrary,
     /// On the owner.
     read_locks: Arc<Cache<InstanceId, ReadLock>>,
     /// On the owner: the start of the last read that has succeeded.
@@ -69,6 +71,7 @@ impl ChannelTemplates {
         management: ChannelManagement,
         instances: Instances,
         batches: Batches,
+        media: MediaLibrary,
     ) -> Self {
         Self {
             node,
@@ -76,6 +79,7 @@ impl ChannelTemplates {
             management,
             instances,
             batches,
+            media,
             read_locks: Arc::new(Cache::new(CACHE_CAPACITY)),
             read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),

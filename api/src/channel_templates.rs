@@ -8,7 +8,7 @@ use zajil_contract::channel_templates::{
     ListChannelTemplates, ListedChannelTemplate, SyncChannelTemplates,
 };
 use zajil_contract::time::ApiTime;
-use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
+use zajil_model::channel_template::{ChannelTemplate, HeaderSamples, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::button::ButtonRules;
 use zajil_model::problem::Problem;
@@ -24,6 +24,7 @@ pub(crate) mod lookup;
 pub(crate) mod shared;
 pub(crate) mod stop_buttons;
 mod submit;
+pub(crate) mod values;
 
 /// Instances whose templates are read at once, so that one request does not flood the database.
 const CONCURRENT_READS: usize = 32;
@@ -45,6 +46,7 @@ fn show_channel_template(
     instance: &Instance,
     template: &ChannelTemplate,
     rules: &ButtonRules,
+    samples: &HeaderSamples,
 ) -> ListedChannelTemplate {
     let remedy = template.remedy();
     ListedChannelTemplate {
@@ -66,6 +68,7 @@ fn show_channel_template(
             .map(str::to_owned)
             .collect(),
         components: template.components(),
+        sample_media_id: samples.of(template).map(|id| id.get()),
         stop_buttons: Some(stop_buttons::show_stop_buttons(rules, template)),
         edited_at: template.details.edited_at.map(ApiTime),
     }
@@ -79,6 +82,7 @@ async fn list_channel_templates(
         None => instances_of(call).await?,
     };
     let rules = call.directory().button_rules(call.account).await?;
+    let samples = call.media().samples(call.account).await?;
     let mut listed = Vec::new();
     for step in instances.chunks(CONCURRENT_READS) {
         let reads = step
@@ -88,7 +92,7 @@ async fn list_channel_templates(
             listed.extend(
                 templates
                     .iter()
-                    .map(|template| show_channel_template(instance, template, &rules)),
+                    .map(|template| show_channel_template(instance, template, &rules, &samples)),
             );
         }
     }
@@ -102,8 +106,9 @@ async fn sync_channel_templates(
     let instance = find_in_field(call, &body.instance).await?;
     let templates = call.channel_templates().sync(&instance).await?;
     let rules = call.directory().button_rules(call.account).await?;
+    let samples = call.media().samples(call.account).await?;
     Ok(templates
         .iter()
-        .map(|template| show_channel_template(&instance, template, &rules))
+        .map(|template| show_channel_template(&instance, template, &rules, &samples))
         .collect())
 }

@@ -33,6 +33,7 @@ mod restored;
 pub mod retry;
 pub mod review;
 mod rules;
+pub mod shared_words;
 mod start_time;
 
 pub use deleted_groups::DeletedGroups;

@@ -17,6 +17,7 @@ mod history;
 mod news;
 mod pattern;
 mod reads;
+mod sample;
 mod slots;
 mod version;
 
@@ -30,6 +31,7 @@ pub use history::{carry_history, default_language};
 pub use news::{TemplateNews, TemplateState};
 pub use pattern::{ComponentsPattern, MAX_COMPONENTS};
 pub use reads::{ReadCause, TemplateReads};
+pub use sample::{HeaderSample, HeaderSamples};
 pub use slots::{FILE_NAME, HEADER, ParameterFault, TemplateSlots, check_value};
 pub use version::TemplateVersion;
 

@@ -27,7 +27,7 @@ pub use contact::{ContactColumn, person_name};
 pub use filter::{
     DateOrder, Filter, Fit, LocalDate, Uncompared, is_clear_date, value_key, without_group_mark,
 };
-pub use language::choose_language;
+pub use language::{base_language, choose_language};
 pub use names::{Admission, ColumnNames};
 pub use nested::nested_answers;
 use tags::items;
@@ -48,11 +48,28 @@ pub fn is_time_zone(name: &str) -> bool {
     ZONES.stands_among(&key(name), &[&ZONE_QUALIFIERS])
 }
 
+/// Returns whether a column has the language of each recipient.
+pub fn is_language(name: &str) -> bool {
+    LANGUAGES.stands_among(&key(name), &[&LANGUAGE_QUALIFIERS])
+}
+
 /// Returns whether a name has a word for country, as `Country/Region` and `BillingCountry` do.
 pub fn mentions_country(name: &str) -> bool {
     let mut words = name.split([' ', '_', '-', '/', '.', ':', '(']).map(key);
     words.any(|word| word.contains("country") || COUNTRIES.has(&word))
 }
+
+static LANGUAGES: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "language, lang, locale, اللغة, لغة, زبان, idioma, langue, Sprache, lingua, taal, dil, \
+         bahasa, язык, भाषा, 语言",
+    )
+});
+
+/// Other words, as in `Course Language`, may mean a language that the recipient does not read.
+static LANGUAGE_QUALIFIERS: LazyLock<Words> = LazyLock::new(|| {
+    Words::new("preferred, preference, contact, customer, client, user, code, المفضلة, العميل")
+});
 
 static COUNTRIES: LazyLock<Words> = LazyLock::new(|| {
     Words::new(

@@ -116,6 +116,14 @@ impl Template {
         self.names.iter().map(AsRef::as_ref)
     }
 
+    /// Returns what no column provides: the text between the placeholders, and their defaults.
+    pub fn fixed_texts(&self) -> impl Iterator<Item = &str> {
+        self.parts.iter().filter_map(|part| match part {
+            Part::Text(text) => Some(&**text),
+            Part::Placeholder(placeholder) => placeholder.default.as_deref(),
+        })
+    }
+
     /// Returns the index of the column for each placeholder that has one.
     pub fn column_uses(&self, columns: &[&str]) -> impl Iterator<Item = (usize, ColumnUse)> {
         self.parts.iter().filter_map(move |part| {

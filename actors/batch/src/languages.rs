@@ -5,10 +5,12 @@ use std::iter::once;
 use std::sync::Arc;
 
 use zajil_model::batch::cohort::{LanguageIndex, UsedLanguages};
+use zajil_model::batch::languages::{OwnValues, Translation};
 use zajil_model::batch::review::Review;
-use zajil_model::channel_template::{ChannelTemplate, TemplateVersion};
+use zajil_model::batch::shared_words::SharedValues;
+use zajil_model::channel_template::{ChannelTemplate, HEADER, TemplateVersion};
 use zajil_model::column::are_same;
-use zajil_model::message::Payload;
+use zajil_model::message::{MediaMessage, Payload};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
@@ -44,6 +46,50 @@ impl BatchText {
         };
         let mut all = (0..).map(LanguageIndex).zip(self.templates());
         all.find_map(|(index, template)| (template.language == sent.language).then_some(index))
+    }
+
+    /// Returns the languages other than the fallback.
+    pub fn translations(&self) -> &[Translation] {
+        let chosen = self.channel_template.as_ref();
+        let languages = chosen.and_then(|chosen| chosen.languages.as_ref());
+        languages.map_or(&[], |all| &all.translations)
+    }
+
+    /// Warns if words of the fallback also go into other languages that have rows.
+    pub fn untranslated_words(&self, used: UsedLanguages) -> Option<Problem> {
+        let chosen = self.channel_template.as_ref()?;
+        let shared = SharedValues {
+            template: &chosen.template,
+            parameters: &chosen.parameters,
+            components: chosen.components.as_deref(),
+            variables: &self.variables,
+        };
+        let all = (1..).map(LanguageIndex).zip(self.translations());
+        let used = all.filter(|(index, _)| used.has(*index));
+        let used = used.map(|(_, one)| (&*one.template.language, &one.values));
+        shared.warning(&Vec::from_iter(used))
+    }
+
+    /// Returns `None` for the fallback.
+    pub(super) fn values_in(&self, language: &str) -> Option<&OwnValues> {
+        let mut all = self.translations().iter();
+        let found = all.find(|one| *one.template.language == *language);
+        found.map(|one| &one.values)
+    }
+
+    /// Returns the stored file of the messages in a language.
+    pub(super) fn file_in(&self, language: &str) -> Option<&MediaMessage> {
+        match self.values_in(language) {
+            Some(own) if own.media.is_some() || own.parameter(HEADER).is_some() => {
+                own.media.as_deref()
+            }
+            _ => self.media.as_deref(),
+        }
+    }
+
+    pub(super) fn files(&self) -> impl Iterator<Item = &MediaMessage> {
+        let own = self.translations().iter().map(|one| &one.values.media);
+        once(&self.media).chain(own).filter_map(Option::as_deref)
     }
 
     /// Fails if rows were refused for their translation, and names their cells.

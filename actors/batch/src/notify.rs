@@ -17,11 +17,11 @@ pub(super) async fn after_block(shared: &BatchShared) {
     drop(shared.block.lock().await);
 }
 
-/// Starts to upload the file of the batch to the channel of each instance, so that the first
+/// Starts to upload the files of the batch to the channel of each instance, so that the first
 /// messages need not wait for the upload. Returns at once. Changes nothing if the channel already
-/// has the file.
+/// has them.
 pub(super) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
-    if let Some(media) = &record.text.media {
+    for media in record.text.files() {
         for sender in &record.senders {
             ports.instances.upload_file(sender.instance, &media.file);
         }

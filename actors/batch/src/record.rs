@@ -43,9 +43,10 @@ pub struct BatchText {
     /// `None` if the client did not specify it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<Purpose>,
-    /// File that every message contains. It fills the header of a template, or else the text becomes
-    /// its caption and may be empty. Comes from [`use_until`](zajil_actors_records::media::MediaLibrary::use_until),
-    /// which keeps the file for the batch.
+    /// File that every message contains, unless its translation has its own. It fills the header of
+    /// a template, or else the text becomes its caption and may be empty. Comes from
+    /// [`use_until`](zajil_actors_records::media::MediaLibrary::use_until), which keeps the file for
+    /// the batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<Box<MediaMessage>>,
     /// Language of the amounts and dates that workbooks fill in, such as `pt-BR`.
@@ -95,8 +96,8 @@ impl BatchText {
             (Some(media), Payload::Text(text)) => {
                 Payload::Media(Box::new(media.with_caption(text.into())))
             }
-            (Some(media), Payload::Template(mut template)) => {
-                template.header = Some(media.clone());
+            (_, Payload::Template(mut template)) => {
+                template.header = self.file_in(&template.language).cloned().map(Box::new);
                 Payload::Template(template)
             }
             (_, payload) => payload,

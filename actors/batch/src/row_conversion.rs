@@ -131,12 +131,13 @@ impl RowConverter<'_> {
         let defaults = self.record.text.variables.iter();
         let defaults = defaults.map(|(name, _)| name.as_str());
         let defaults: Vec<&str> = defaults.filter(|name| unique.insert(*name)).collect();
-        wording::bind(self.wording, &columns, &defaults)
-            .map(drop)
-            .map_err(|error| {
+        for wording in self.wording.in_each_language() {
+            if let Err(error) = wording::bind(wording, &columns, &defaults) {
                 columns.extend(defaults);
-                BatchError::Field(unfilled(self.wording, &error, &columns))
-            })
+                return Err(BatchError::Field(unfilled(wording, &error, &columns)));
+            }
+        }
+        Ok(())
     }
 
     fn convert_row(

@@ -52,14 +52,15 @@ impl Wording {
         Self::of_template(text, chosen, &chosen.template, translations)
     }
 
-    /// All languages get the same [texts](Self::templates) in the same order.
     fn of_template(
         text: &BatchText,
         chosen: &ChosenTemplate,
         template: &ChannelTemplate,
         translations: Option<Box<Translations>>,
     ) -> Self {
-        if let Some(components) = &chosen.components {
+        let own = text.values_in(&template.language);
+        let components = own.and_then(|own| own.components.as_ref());
+        if let Some(components) = components.or(chosen.components.as_ref()) {
             return Self::Components {
                 name: template.name.clone(),
                 language: template.language.clone(),
@@ -68,15 +69,13 @@ impl Wording {
                 translations,
             };
         }
-        let [variables, of_fallback] = [template, &chosen.template].map(|template| {
-            let mut variables = TemplateSlots::of(template);
-            if text.media.is_some() {
-                variables.remove_header_file();
-            }
-            variables
-        });
+        let mut variables = TemplateSlots::of(template);
+        if text.file_in(&template.language).is_some() {
+            variables.remove_header_file();
+        }
         let parameter = |variable: &str, default: &str| {
-            let mut parameters = chosen.parameters.iter();
+            let of_language = own.into_iter().flat_map(|own| &own.parameters);
+            let mut parameters = of_language.chain(&chosen.parameters);
             let value =
                 parameters.find_map(|(name, value)| (name == variable).then_some(value.as_str()));
             // A variable without a parameter takes the column of the same name.
@@ -86,10 +85,8 @@ impl Wording {
             };
             (variable.to_owned(), template)
         };
-        let required = of_fallback.names().map(|name| parameter(name, ""));
-        let optional = of_fallback
-            .optional_names()
-            .map(|name| parameter(name, "|"));
+        let required = variables.names().map(|name| parameter(name, ""));
+        let optional = variables.optional_names().map(|name| parameter(name, "|"));
         let parameters = required.chain(optional).collect();
         Self::Channel {
             name: template.name.clone(),
@@ -120,17 +117,35 @@ impl Wording {
     /// Returns the names of the placeholders that get their default because no column fits them.
     /// Optional variables of a template, such as the payload of a quick reply, need no column.
     pub fn defaults_without_column(&self, columns: &[&str]) -> BTreeSet<String> {
-        let texts = self.templates();
-        let names = texts.flat_map(|text| text.defaults_without_column(columns));
-        let mut names = BTreeSet::from_iter(names.map(str::to_owned));
-        if let Self::Channel { variables, .. } = self {
-            names.retain(|name| variables.optional_names().all(|optional| optional != name));
+        let mut names = BTreeSet::new();
+        for wording in self.in_each_language() {
+            let is_optional = |name: &str| {
+                matches!(wording, Self::Channel { variables, .. }
+                    if variables.optional_names().any(|optional| optional == name))
+            };
+            let texts = wording.own_texts();
+            let defaults = texts.flat_map(|text| text.defaults_without_column(columns));
+            names.extend(
+                defaults
+                    .filter(|name| !is_optional(name))
+                    .map(str::to_owned),
+            );
         }
         names
     }
 
-    /// Returns the text, or that of each parameter.
+    /// Returns the text, or that of each parameter in each language.
     pub fn templates(&self) -> impl Iterator<Item = &Template> {
+        self.in_each_language().flat_map(Self::own_texts)
+    }
+
+    /// Returns this wording, and those of its translations.
+    pub(super) fn in_each_language(&self) -> impl Iterator<Item = &Self> {
+        let others = self.translations().into_iter();
+        std::iter::once(self).chain(others.flat_map(Translations::wordings))
+    }
+
+    fn own_texts(&self) -> impl Iterator<Item = &Template> {
         let texts: Vec<&Template> = match self {
             Self::Text(text) => vec![text],
             Self::Channel { parameters, .. } => parameters.iter().map(|(_, text)| text).collect(),

@@ -48,6 +48,7 @@ mod links;
 mod metrics;
 mod read;
 pub mod rows;
+pub mod samples;
 mod save;
 #[cfg(test)]
 mod tests;

@@ -32,14 +32,36 @@ impl ChannelTemplates {
         mut command: TemplateCommand,
         files: Vec<ExampleFile>,
     ) -> Result<Option<ChannelTemplate>, ChannelError> {
+        let (sample, account) = (command.sample(), instance.account);
+        let changed = self.submit(instance, &mut command, files).await?;
+        let noted = match (&command, changed.as_ref().zip(sample)) {
+            (TemplateCommand::Delete(old), _) => self.media.forget_sample(account, old).await,
+            (_, Some((new, (kind, file)))) => {
+                self.media.remember_sample(account, new, kind, file).await
+            }
+            (_, None) => Ok(()),
+        };
+        // The change is made, and a campaign can still be given the file.
+        if let Err(error) = noted {
+            tracing::warn!(instance = %instance.id, %error, "cannot update the sample of a template");
+        }
+        Ok(changed)
+    }
+
+    async fn submit(
+        &self,
+        instance: &Arc<Instance>,
+        command: &mut TemplateCommand,
+        files: Vec<ExampleFile>,
+    ) -> Result<Option<ChannelTemplate>, ChannelError> {
         if command.is_done() {
             return Ok(command.result());
         }
         if self.management.sample_templates(instance).is_some() {
-            return self.change_simulated(instance, &command).await;
+            return self.change_simulated(instance, command).await;
         }
         self.management
-            .change_template(instance, &mut command, files)
+            .change_template(instance, command, files)
             .await?;
         let (name, language) = command.name_and_language();
         // An error now would make the client repeat a change that has been made.

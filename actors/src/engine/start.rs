@@ -106,6 +106,7 @@ impl Features {
             channel_management.clone(),
             instances.clone(),
             batches.clone(),
+            media.clone(),
         );
         channel_templates.serve_reads(template_reads);
         let webhooks = Webhooks::new(

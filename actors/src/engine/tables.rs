@@ -152,6 +152,7 @@ const RECORDS: &[Declaration] = &[
     media::rows::FILES.declaration,
     media::rows::PARTS.declaration,
     media::rows::SPACE.declaration,
+    media::samples::SAMPLES.declaration,
     opt_outs::OptOuts::ROWS.declaration,
     opt_outs::earlier::CONVERTED.declaration,
     opt_outs::earlier::OPT_OUTS.declaration,

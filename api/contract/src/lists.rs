@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
-pub use zajil_model::column::{Condition, DateOrder, Operator, value_key};
+pub use zajil_model::column::{Condition, DateOrder, Operator, is_language, value_key};
 use zajil_model::column::{CountedColumn, Uncompared};
 use zajil_model::problem::{self, Problem};
 

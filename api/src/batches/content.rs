@@ -31,13 +31,20 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
     let parameters = chosen
         .into_iter()
         .flat_map(|chosen| chosen.parameters.clone());
-    let translations = record.text.templates().skip(1).map(|one| BatchTranslation {
-        language: one.language.to_string(),
-        components: one.components(),
-    });
+    let mut translations = Vec::new();
+    for one in record.text.translations() {
+        let file = one.values.media.as_ref().map(|media| &*media.file);
+        let media_id = call.media().first_file(call.account, file).await?;
+        translations.push(BatchTranslation {
+            language: one.template.language.to_string(),
+            components: one.template.components(),
+            parameters: one.values.parameters.iter().cloned().collect(),
+            media_id: media_id.map(|id| id.get()),
+        });
+    }
     Ok(BatchContent {
         language_column: record.text.language_column().map(str::to_owned),
-        translations: translations.collect(),
+        translations,
         language: template.map(|template| template.language.clone()),
         parameters: parameters.collect(),
         media_id: media_id.map(|id| id.get()),

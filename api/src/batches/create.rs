@@ -17,6 +17,7 @@ use zajil_model::time::Timestamp;
 
 use super::sources::SourceLookup;
 use super::start::warnings_of_audience;
+use super::translations::GivenTranslations;
 use super::view::show_batch_detail;
 use crate::auth::{Caller, Identity};
 use crate::call::{Call, Reply};
@@ -75,6 +76,7 @@ pub(super) async fn complete_batch(
     let several = body.instances.unwrap_or_default().0;
     let named: Vec<IdOrName> = body.instance.into_iter().chain(several).collect();
     let senders = find_senders(caller, &named, &mut report).await?;
+    let translations = GivenTranslations::take(body.channel_template.as_mut());
     let (text, file) = if let Some(chosen) = body.channel_template {
         shared::find(caller, &senders, chosen, body.media, &mut report).await?
     } else {
@@ -139,6 +141,7 @@ pub(super) async fn complete_batch(
         }
         text.media = Some(Box::new(file));
     }
+    warnings.extend(Box::pin(translations.apply(caller, &senders, &mut text, last_attempt)).await?);
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
     text.only = body.only.unwrap_or_default().0;

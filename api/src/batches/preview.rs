@@ -227,6 +227,7 @@ impl Trial {
         warnings.extend(united_states(&charges));
         let cost = estimate_cost(call, preview.record().account, charges).await;
         let used = preview.progress.languages;
+        warnings.extend(preview.record().text.untranslated_words(used));
         let buttons = stop_buttons::of_batch(call, preview.record(), used, &mut warnings).await?;
         call.warn(warnings);
         let (list, reader) = (self.list, self.reader);

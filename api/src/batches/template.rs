@@ -53,8 +53,9 @@ pub(super) fn show_template_change(record: &BatchRecord) -> Option<TemplateChang
 /// not fail the request.
 pub(super) async fn warnings(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
     let used = api.batches().used_languages(record).await;
-    let templates = record.text.used_templates(used.unwrap_or_default());
-    let mut warnings = Vec::new();
+    let used = used.unwrap_or_default();
+    let templates = record.text.used_templates(used);
+    let mut warnings = Vec::from_iter(record.text.untranslated_words(used));
     for own in &templates {
         for warning in warnings_of_language(api, record, own).await {
             if !warnings.contains(&warning) {

@@ -80,7 +80,8 @@ pub(super) async fn apply(
         stop_buttons::declare(caller, button).await?;
     }
     let rules = caller.directory().button_rules(caller.account).await?;
-    Ok(changed.map(|template| show_channel_template(instance, &template, &rules)))
+    let samples = caller.media().samples(caller.account).await?;
+    Ok(changed.map(|template| show_channel_template(instance, &template, &rules, &samples)))
 }
 
 async fn change(

@@ -3,25 +3,20 @@
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, ChosenTemplate};
-use zajil_contract::channel_templates::{BatchTemplate, Components};
+use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::batch::languages::Languages;
 use zajil_model::batch::review::Review;
-use zajil_model::channel_template::{
-    ChannelTemplate, ComponentsPattern, HEADER, TemplateComponents, TemplateSlots, check_value,
-};
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::instance::Instance;
-use zajil_model::message::link;
 use zajil_model::problem;
-use zajil_model::template::Template;
 use zajil_tasks::{join_all, try_join_all};
 
 use super::lookup::find as find_one;
+use super::values::GivenValues;
 use crate::error::Answer;
 use crate::media::choice::FileChoice;
-use crate::media::component_files::refuse_stored_files;
-use crate::media::header::HeaderFields;
 use crate::state::ApiState;
 
 /// Start of the template's field names in errors.
@@ -74,30 +69,17 @@ pub(crate) async fn find(
         );
         return Ok((None, None));
     }
-    let mut parameters = chosen.parameters.unwrap_or_default().0;
-    if chosen.components.is_some() && !parameters.is_empty() {
-        report.add_error(
-            format_args!("{PATH_PREFIX}parameters"),
-            problem::beside("components"),
-        );
-    }
-    let header = HeaderFields {
+    let given = GivenValues {
+        parameters: chosen.parameters,
+        components: chosen.components,
         media,
-        parameters: &mut parameters,
+        inherits_file: false,
         path_prefix: PATH_PREFIX,
+        media_prefix: "",
     };
-    let file = header.choose(&slots, report);
-    if let Some((components, instance)) = chosen.components.as_ref().zip(instances.first()) {
-        refuse_stored_files(api, instance.account, components, PATH_PREFIX, report).await?;
-    }
-    let components = if let Some(components) = &chosen.components {
-        let parts = template.components();
-        check_components(&parts, slots, components, file.is_some(), report);
-        Some(components.with_short_links(&parts, PATH_PREFIX, report))
-    } else {
-        check_parameters(&slots, &parameters, report);
-        None
-    };
+    let (values, file) = given
+        .check(api, instances[0].account, &template, report)
+        .await?;
     let languages = match chosen.language_column {
         Some(column) => Some(Box::pin(find_languages(api, instances, &template, column.0)).await?),
         None => None,
@@ -105,8 +87,8 @@ pub(crate) async fn find(
     let text = BatchText {
         channel_template: Some(Box::new(ChosenTemplate {
             template,
-            parameters,
-            components,
+            parameters: values.parameters,
+            components: values.components,
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
             review: Review::of(&seen),
             languages,
@@ -129,51 +111,4 @@ async fn find_languages(
     let stored = try_join_all(reads).await?;
     let rules = directory.button_rules(instances[0].account).await?;
     Ok(Languages::new(column, fallback, &stored, &rules))
-}
-
-/// `has_file` says whether a stored file fills the header.
-fn check_components(
-    template: &TemplateComponents,
-    mut slots: TemplateSlots,
-    components: &Components,
-    has_file: bool,
-    report: &mut ValidationReport,
-) {
-    let path = format!("{PATH_PREFIX}components");
-    if has_file {
-        if !slots
-            .missing_parts(&components.0)
-            .iter()
-            .any(|part| part == HEADER)
-        {
-            report.add_error(&path, problem::header_beside_media());
-        }
-        slots.remove_header_file();
-    }
-    components.require_parts(&slots, &path, report);
-    if let Some(fault) = ComponentsPattern::parse(&components.0, template).error() {
-        let path = fault.field().unwrap_or_default();
-        report.add_error(format_args!("{PATH_PREFIX}{path}"), fault.clone());
-    }
-}
-
-/// Refuses values now with which every row would be refused.
-fn check_parameters(
-    slots: &TemplateSlots,
-    parameters: &[(String, String)],
-    report: &mut ValidationReport,
-) {
-    for (name, text) in parameters {
-        let path = format!("{PATH_PREFIX}parameters.{name}");
-        let is_file = name == HEADER && slots.header_file().is_some();
-        if !slots.takes(name) {
-            report.add_ignored(path);
-        } else if let Err(error) = Template::strict(text) {
-            report.add_error(path, problem::not_valid(error));
-        } else if let Err(error) = check_value(text) {
-            report.add_error(path, error);
-        } else if is_file && !text.contains("{{") && !link::is_url(text.trim()) {
-            report.add_error(path, problem::header_file_needed());
-        }
-    }
 }

@@ -18,6 +18,8 @@ pub(crate) struct HeaderFields<'r> {
     pub(crate) parameters: &'r mut Vec<(String, String)>,
     /// Start of the path of `parameters`, such as `channel_template.`.
     pub(crate) path_prefix: &'r str,
+    /// Start of the path of `media`.
+    pub(crate) media_prefix: &'r str,
 }
 
 impl HeaderFields<'_> {
@@ -25,13 +27,13 @@ impl HeaderFields<'_> {
     /// parameters that it has used. A URL in `header` stays a parameter.
     pub(crate) fn choose(
         mut self,
-
         slots: &TemplateSlots,
         report: &mut ValidationReport,
     ) -> Option<FileChoice> {
         let Some(kind) = slots.header_file() else {
             if self.media.is_some() {
-                report.add_error("media", problem::header_without_file());
+                let path = format!("{}media", self.media_prefix);
+                report.add_error(path, problem::header_without_file());
             }
             return None;
         };
@@ -61,10 +63,14 @@ impl HeaderFields<'_> {
         if self.take(HEADER).is_some() {
             report.add_error(self.path(HEADER), problem::header_file_twice());
         }
+        let prefix = format!("{}media.", self.media_prefix);
         if media.r#type.is_some_and(|given| given != kind) {
-            report.add_error("media.type", problem::header_other_kind(kind.label()));
+            report.add_error(
+                format_args!("{prefix}type"),
+                problem::header_other_kind(kind.label()),
+            );
         }
-        file_choice(media, "media.")
+        file_choice(media, &prefix)
     }
 
     fn by_id(&mut self) -> Option<FileChoice> {

@@ -78,10 +78,18 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     let (sender, mut code_ttl) = (instance.as_ref(), None);
     let (shared, file) = match (bulk.template, sender) {
         (Some(mut chosen), Some(instance)) => {
-            if chosen.language_column.take().is_some() {
+            let for_batches = [
+                ("language_column", chosen.language_column.take().is_some()),
+                ("translations", chosen.translations.0.is_some()),
+            ];
+            for (name, _) in for_batches.iter().filter(|(_, is_given)| *is_given) {
+                let rule = problem::language_column_needs_batch();
+                report.add_error(format_args!("channel_template.{name}"), rule);
+            }
+            if chosen.use_samples == Some(true) {
                 report.add_error(
-                    "channel_template.language_column",
-                    problem::language_column_needs_batch(),
+                    "channel_template.use_samples",
+                    problem::samples_need_batch(),
                 );
             }
             let instances = from_ref(instance);

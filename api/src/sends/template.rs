@@ -80,6 +80,7 @@ fn fill(
         media: None,
         parameters: &mut parameters,
         path_prefix: "",
+        media_prefix: "",
     };
     let file = header.choose(&slots, report);
     if file.is_some() {

@@ -14,6 +14,8 @@ use crate::audiences::{
 use crate::lists::{preview, upload};
 use crate::support::{TestResponse, TestServer};
 
+mod own_values;
+
 const LIST: &str = "phone,name,Language\n+966501234560,A,العربية\n+966501234561,B,en-GB\n\
     +966501234562,C,Arabic\n+966501234563,D,French\n+966501234564,E,\n";
 

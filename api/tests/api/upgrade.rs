@@ -114,3 +114,22 @@ async fn draft_keeps_its_group() {
 
     assert!(refused.has_cause("group_in_use"), "{}", refused.text);
 }
+
+#[tokio::test(start_paused = true)]
+async fn translation_cannot_have_its_own_values() {
+    let tasks = Tasks::new();
+    let server = beside_absent_node(&tasks).await;
+    let template = json!({
+        "name": "winter_offer", "language": "en_US", "language_column": "Language",
+        "translations": [{ "language": "ar", "parameters": { "1": "عميلنا" } }],
+    });
+    let body = json!({ "name": "Winter", "instance": "my-instance", "channel_template": template });
+
+    let refused = server.post("/batches", body).await;
+
+    assert!(
+        refused.has_cause("translations_await_upgrade"),
+        "{}",
+        refused.text
+    );
+}

@@ -169,6 +169,9 @@ async function post(url, scope, submitter, { pause, isTyped }) {
     return 413;
   }
   if (file) fields.set("filename", file.name);
+  // A campaign has a field for the file of each language.
+  if (file && input.matches("[name^=media_id]"))
+    fields.set("file_field", input.getAttribute("name") ?? "");
   const body = new Blob(file ? [`${fields}\n`, file] : [`${fields}`]);
   return send(url, form, body, pause);
 }

@@ -4,6 +4,7 @@ use askama::Template;
 use zajil_client::Client;
 use zajil_contract::channel_templates::ListedChannelTemplate;
 use zajil_contract::media::{GetMedia, Media, UploadMedia};
+use zajil_contract::words::TemplateStatus;
 
 use super::numbers::NumberChoice;
 use super::templates;
@@ -148,6 +149,35 @@ impl Composer {
         })
     }
 
+    /// The other translations that a campaign can send. The rows of a paused one wait.
+    pub(crate) fn other_languages(&self) -> impl Iterator<Item = &ListedChannelTemplate> {
+        self.translations.iter().filter(|other| {
+            let chosen = self.template.as_ref();
+            chosen.is_some_and(|chosen| chosen.language != other.language)
+                && matches!(
+                    other.status,
+                    TemplateStatus::Approved | TemplateStatus::Paused
+                )
+        })
+    }
+
+    /// Those of the other translations whose header takes the same kind of file.
+    pub(crate) fn translations_with_file(&self) -> Vec<&ListedChannelTemplate> {
+        let kind = |template: &ListedChannelTemplate| templates::preview(template).media;
+        let wanted = self.template.as_ref().filter(|_| self.takes_file());
+        let (wanted, others) = (wanted.map(kind), self.other_languages());
+        others.filter(|other| Some(kind(other)) == wanted).collect()
+    }
+
+    pub(crate) fn file_label(&self, visit: &Visit) -> String {
+        match &self.template {
+            Some(template) if !self.translations_with_file().is_empty() => {
+                visit.translate_with("File for {}", visit.language_name(&template.language))
+            }
+            _ => visit.translate("Image, video or document").to_owned(),
+        }
+    }
+
     /// The variables of the template that the file does not fill.
     pub(crate) fn variables(&self) -> Vec<&str> {
         let all = self
@@ -191,10 +221,14 @@ impl Composer {
 
 /// The value of a variable: a text, a column, or a column with a text for its empty cells.
 pub(crate) fn parameter(visit: &Visit, name: &str) -> Option<String> {
-    match (
+    placeholder(
         visit.form.optional(&format!("column.{name}")),
         visit.form.optional(&format!("parameters.{name}")),
-    ) {
+    )
+}
+
+pub(crate) fn placeholder(column: Option<&str>, text: Option<&str>) -> Option<String> {
+    match (column, text) {
         (Some(column), Some(text)) => Some(format!("{{{{{column}|{text}}}}}")),
         (Some(column), None) => Some(format!("{{{{{column}}}}}")),
         (None, text) => text.map(str::to_owned),

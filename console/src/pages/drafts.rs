@@ -3,6 +3,8 @@
 //! A draft becomes a batch only when it is started, so a correction leaves nothing behind.
 
 pub(crate) mod edit;
+mod files;
+mod languages;
 mod origin;
 mod page;
 mod plan;
@@ -26,12 +28,13 @@ use crate::visit::Visit;
 use plan::Plan;
 
 /// Fields of a form that concern only one request, so a draft does not keep them.
-const UNSAVED_FIELDS: [&str; 9] = [
+const UNSAVED_FIELDS: [&str; 10] = [
     "key",
     "step",
     "next",
     "origin",
     "filename",
+    "file_field",
     "typing",
     "tab",
     "seen",
@@ -222,7 +225,7 @@ async fn store_step(visit: &Visit, step: Step) -> Result<BTreeMap<String, String
     } else if form.has("filename")
         && let Some(file) = uploaded_file(visit).await?
     {
-        form.set("media_id", file.id);
+        form.set(files::uploading_field(&visit.form), file.id);
     }
     let own = match step {
         Step::Schedule => schedule::entered(visit),

@@ -5,11 +5,14 @@ pub(crate) mod editor;
 mod fields;
 pub(crate) mod stop_buttons;
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use zajil_contract::channel_templates::{
     DeleteChannelTemplate, ListChannelTemplates, ListedChannelTemplate, NamedChannelTemplate,
     SyncChannelTemplates, SyncTemplates, UnpauseChannelTemplate,
 };
+use zajil_contract::media::{GetMedia, Media};
 use zajil_contract::route::{Call, Fields, JsonRoute, encoded};
 use zajil_contract::words::{TemplateCategory, TemplateStatus};
 
@@ -29,6 +32,8 @@ struct ListPage<'a> {
     visit: &'a Visit,
     page: Page<ListedChannelTemplate>,
     numbers: NumberChoice,
+    /// The pictures and videos of the cards, by the labels of their templates.
+    samples: BTreeMap<String, Media>,
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
@@ -36,11 +41,27 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
     let mut all = of(visit, &numbers.chosen).await?;
     let search = visit.form.text("search").trim().to_lowercase();
     all.retain(|template| template.name.contains(&search));
+    let (page, mut samples) = (visit.page_of(all, CARDS), BTreeMap::new());
+    for template in &page.rows {
+        let file = sample(visit, template).await?;
+        samples.extend(file.map(|file| (label(template), file)));
+    }
     visit.render(&ListPage {
         visit,
-        page: visit.page_of(all, CARDS),
+        page,
         numbers,
+        samples,
     })
+}
+
+impl ListPage<'_> {
+    fn card(&self, template: &ListedChannelTemplate) -> Preview {
+        let mut card = preview(template);
+        if let Some(file) = self.samples.get(&label(template)) {
+            card.attach(file);
+        }
+        card
+    }
 }
 
 pub(crate) async fn sync(visit: &Visit) -> Outcome {
@@ -78,6 +99,14 @@ pub(super) fn preview(template: &ListedChannelTemplate) -> Preview {
 /// The cards of a carousel need parameters in Meta's format, which no form here has.
 pub(super) fn can_be_sent(template: &ListedChannelTemplate) -> bool {
     template.status == TemplateStatus::Approved && preview(template).media != "carousel"
+}
+
+/// The picture or video that was uploaded with a template, while the account has it.
+async fn sample(visit: &Visit, template: &ListedChannelTemplate) -> Result<Option<Media>, Failure> {
+    match template.sample_media_id {
+        Some(id) => visit.api().find(GetMedia::call(id)).await,
+        None => Ok(None),
+    }
 }
 
 /// The template that the form names.

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::cohort::MAX_LANGUAGES;
 use super::review::Review;
 use crate::channel_template::{Button, ChannelTemplate, TemplateSlots};
+use crate::message::MediaMessage;
 use crate::opt_out::button::ButtonRules;
 use crate::problem::{self, Problem};
 
@@ -22,6 +23,21 @@ pub struct Languages {
 pub struct Translation {
     pub template: ChannelTemplate,
     pub review: Review,
+    /// Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "OwnValues::is_empty")]
+    pub values: OwnValues,
+}
+
+/// What the messages of a translation have in place of the fallback's values.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OwnValues {
+    /// Texts with `{{column}}`, by the variable that they fill.
+    pub parameters: Vec<(String, String)>,
+    /// All parameters, in the format of the channel.
+    pub components: Option<Box<str>>,
+    /// The stored file of the header.
+    pub media: Option<Box<MediaMessage>>,
 }
 
 /// Why a translation cannot be sent in the same batch as the fallback.
@@ -65,6 +81,7 @@ impl Languages {
                 None => translations.push(Translation {
                     template: same[0].clone(),
                     review: Review::of(same.iter().copied()),
+                    values: OwnValues::default(),
                 }),
             }
         }
@@ -73,6 +90,33 @@ impl Languages {
             translations,
             unfit,
         }
+    }
+
+    /// Returns the position of the translation for which a request gives values. `None` if its rows
+    /// are refused anyway.
+    ///
+    /// # Errors
+    /// The template has no such translation.
+    pub fn position_of(&self, language: &str) -> Result<Option<usize>, Problem> {
+        let codes = self.translations.iter().map(|one| &*one.template.language);
+        match codes.clone().position(|code| code == language) {
+            None if self.unfit.iter().all(|(code, _)| **code != *language) => {
+                let codes = Vec::from_iter(codes).join(", ");
+                Err(problem::translation_unknown(language, codes))
+            }
+            found => Ok(found),
+        }
+    }
+}
+
+impl OwnValues {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub fn parameter(&self, variable: &str) -> Option<&str> {
+        let found = self.parameters.iter().find(|(name, _)| name == variable);
+        found.map(|(_, text)| text.as_str())
     }
 }
 

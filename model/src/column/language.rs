@@ -19,8 +19,8 @@ pub fn choose_language(cell: &str, codes: &[Box<str>]) -> Option<usize> {
         // Meta adds languages now and then.
         return codes.iter().position(|code| are_same(code, cell));
     };
-    let base = base_of(wanted);
-    let variants = (0..codes.len()).filter(|at| base_of(&codes[*at]) == base);
+    let base = base_language(wanted);
+    let variants = (0..codes.len()).filter(|at| base_language(&codes[*at]) == base);
     variants.min_by_key(|at| {
         let code = &*codes[*at];
         let has_other_script = TRADITIONAL.contains(&code) != TRADITIONAL.contains(&wanted);
@@ -39,7 +39,7 @@ fn code_of(cell: &str) -> Option<&'static str> {
         let cell = cell.trim();
         let marked = cell.split_once(['(', '-', '_']);
         let (language, rest) = marked.or_else(|| cell.split_once(' '))?;
-        let base = base_of(named(language)?);
+        let base = base_language(named(language)?);
         let region = name_key(rest.split(['.', ',']).next()?);
         if let Some(code) = TABLE.by_region.get(&(base, region)) {
             return Some(*code);
@@ -50,7 +50,8 @@ fn code_of(cell: &str) -> Option<&'static str> {
     })
 }
 
-fn base_of(code: &str) -> &str {
+/// Returns the code without its region.
+pub fn base_language(code: &str) -> &str {
     code.split_once('_').map_or(code, |(base, _)| base)
 }
 

@@ -44,7 +44,7 @@ pub(super) struct Placeholder {
     /// The whole text between the braces, because the name of a column can contain `|`.
     written: Box<str>,
     pub(super) name: Box<str>,
-    default: Option<Box<str>>,
+    pub(super) default: Option<Box<str>>,
 }
 
 impl Placeholder {

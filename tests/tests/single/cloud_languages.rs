@@ -47,3 +47,43 @@ async fn paused_translation_waits_alone_and_resumes() -> Result<()> {
     eventually(seconds(60), 5, read).await;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_give_each_language_its_file_and_words() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let folder = scenario.folder.path();
+    let list = format!(
+        "phone,language\n{},ar\n{},en\n",
+        phone_number(0),
+        phone_number(1)
+    );
+    std::fs::write(folder.join("list.csv"), list)?;
+    for name in ["en_US", "ar", "eid"] {
+        let picture = [b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", name.as_bytes()].concat();
+        std::fs::write(folder.join(format!("{name}.png")), picture)?;
+    }
+    for language in ["en_US", "ar"] {
+        let create = format!(
+            "template create sale --number cloud-0 --category marketing --language {language} \
+             --media {language}.png --example 1=Sara"
+        );
+        let body = ["--body", "Hello {{1}}, our sale begins."];
+        scenario.run_command(&create, &body).await?;
+    }
+    let template = "--template sale --language en_US --language-column language --use-samples \
+        --parameter 1=friend --translation-parameter ar:1=عميلنا";
+    let send = format!("campaign send list.csv --name sale --number cloud-0 {template}");
+
+    let preview = scenario.run_command(&send, &["--dry-run"]).await?;
+    scenario.run_command(&send, &["--draft"]).await?;
+    let update = format!("campaign update sale {template} --translation-media ar:eid.png");
+    scenario.run_command(&update, &[]).await?;
+
+    for part in ["en_US.png\nHello friend", "ar.png\nHello عميلنا"] {
+        assert!(preview.contains(part), "{preview}");
+    }
+    scenario.run_command("campaign start sale", &[]).await?;
+    let read = async || scenario.customer.count(Status::Read).await;
+    eventually(seconds(30), 2, read).await;
+    Ok(())
+}

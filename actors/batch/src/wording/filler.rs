@@ -1,5 +1,7 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
+use std::collections::BTreeMap;
+
 use zajil_model::channel_template::{
     ComponentsPattern, HEADER, ParameterFault, TemplateSlots, check_value,
 };
@@ -18,8 +20,9 @@ pub(crate) struct Filler<'w> {
     /// Default values, which a row can override.
     batch: &'w Values,
     columns: Vec<String>,
-    /// The texts of the wording with a column for each placeholder. `None` before the first row.
-    bound: Option<Result<Vec<BoundTemplate>, BindError>>,
+    /// By the position of each language that has occurred: its texts, with a column for each
+    /// placeholder.
+    bound: BTreeMap<usize, Result<Vec<BoundTemplate>, BindError>>,
     language_column: Option<usize>,
     /// The language cell of the last row, if it has chosen no translation.
     pub(crate) unmatched_language: Option<String>,
@@ -31,7 +34,7 @@ impl<'w> Filler<'w> {
             wording,
             batch,
             columns: Vec::new(),
-            bound: None,
+            bound: BTreeMap::new(),
             language_column: None,
             unmatched_language: None,
         }
@@ -43,14 +46,14 @@ impl<'w> Filler<'w> {
     /// Missing or too long values, by field.
     pub(crate) fn payload(&mut self, row: &Values) -> Result<Payload, RowErrors> {
         let names = || row.iter().map(|(name, _)| name);
-        if self.bound.is_none() || !self.columns.iter().eq(names()) {
+        if !self.columns.iter().eq(names()) {
             self.columns = names().cloned().collect();
-            self.bound = None;
+            self.bound.clear();
             let translations = self.wording.translations();
             self.language_column = translations.and_then(|all| all.column_among(&self.columns));
         }
-        let (wording, batch) = (self.wording_of(row)?, self.batch);
-        let bound = self.bound.get_or_insert_with(|| {
+        let ((language, wording), batch) = (self.wording_of(row)?, self.batch);
+        let bound = self.bound.entry(language).or_insert_with(|| {
             let columns: Vec<&str> = row.iter().map(|(name, _)| name.as_str()).collect();
             let defaults: Vec<&str> = batch.iter().map(|(name, _)| name.as_str()).collect();
             bind(wording, &columns, &defaults)
@@ -67,19 +70,23 @@ impl<'w> Filler<'w> {
         fill(wording, texts.iter().map(|text| text.render(cell)))
     }
 
-    fn wording_of(&mut self, row: &Values) -> Result<&'w Wording, RowErrors> {
+    /// Also returns the position of its language.
+    fn wording_of(&mut self, row: &Values) -> Result<(usize, &'w Wording), RowErrors> {
         let Some(translations) = self.wording.translations() else {
-            return Ok(self.wording);
+            return Ok((0, self.wording));
         };
         let cell = self.language_column.map_or("", |at| row[at].1.trim());
         let chosen = translations.choose(cell);
         self.unmatched_language = chosen.is_none().then(|| cell.to_owned());
-        let chosen = chosen.map_or(Ok(self.wording), Result::as_ref);
-        chosen.map_err(|problem| vec![problem.clone()])
+        match chosen {
+            None => Ok((0, self.wording)),
+            Some((language, Ok(wording))) => Ok((language, wording)),
+            Some((_, Err(problem))) => Err(vec![problem.clone()]),
+        }
     }
 }
 
-/// Finds the column of each placeholder, or else the default value of the batch.
+/// Finds the column of each placeholder in one language, or else the default value of the batch.
 ///
 /// # Errors
 /// A placeholder matches no column, or several.
@@ -89,7 +96,7 @@ pub(crate) fn bind(
     defaults: &[&str],
 ) -> Result<Vec<BoundTemplate>, BindError> {
     let (mut bound, mut unfilled) = (Vec::new(), Vec::new());
-    for text in wording.templates() {
+    for text in wording.own_texts() {
         match text.bind_with_defaults(columns, defaults) {
             Ok(text) => bound.push(text),
             Err(BindError::Unfilled(names)) => {

@@ -13,7 +13,7 @@ pub(crate) const LANGUAGE_FIELD: &str = "channel_template.language_column";
 pub struct Translations {
     column: String,
     codes: Vec<Box<str>>,
-    /// For each code: its wording, or why its rows are refused.
+    /// For each code, beginning with the fallback: its wording, or why its rows are refused.
     wordings: Vec<Result<Wording, Problem>>,
 }
 
@@ -41,8 +41,14 @@ impl Translations {
         exact.or_else(|| names.iter().position(|name| are_same(name, &self.column)))
     }
 
-    /// Returns `None` if the row gets the fallback.
-    pub(super) fn choose(&self, cell: &str) -> Option<&Result<Wording, Problem>> {
-        self.wordings.get(choose_language(cell, &self.codes)?)
+    /// Returns the position of a language and its wording. `None` if the cell matches none.
+    pub(super) fn choose(&self, cell: &str) -> Option<(usize, &Result<Wording, Problem>)> {
+        let position = choose_language(cell, &self.codes)?;
+        Some((position, &self.wordings[position]))
+    }
+
+    /// Without the fallback.
+    pub(super) fn wordings(&self) -> impl Iterator<Item = &Wording> {
+        self.wordings.iter().skip(1).flatten()
     }
 }

@@ -69,6 +69,18 @@ impl MediaLibrary {
     ) -> Result<StoredMedia, MediaError> {
         // Round up to whole days, so that only the first of many messages writes the row.
         let until = Day(last_attempt.day().0 + 1).start();
+        self.extend(account, id, until, |content| &mut content.needed_until)
+            .await
+    }
+
+    /// Moves one of the times that keep the content of a file to `until`, unless it is later.
+    pub(super) async fn extend(
+        &self,
+        account: AccountId,
+        id: MediaId,
+        until: Timestamp,
+        time: fn(&mut ContentRecord) -> &mut Timestamp,
+    ) -> Result<StoredMedia, MediaError> {
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let FileRows {
                 record,
@@ -76,10 +88,10 @@ impl MediaLibrary {
                 content_version,
                 ..
             } = self.find_rows(account, id).await?;
-            if content.needed_until >= until {
+            if *time(&mut content) >= until {
                 return Ok(record.view(id, &content));
             }
-            content.needed_until = until;
+            *time(&mut content) = until;
             let row = CONTENTS.row((account, record.file.sha256), ());
             let write = row.replace(content_version, &content);
             if self.store().write(vec![write]).await? == WriteResult::Applied {

@@ -36,7 +36,11 @@ impl World {
         let review = Review::of([&template]);
         chosen.languages = Some(Languages {
             column: "language".to_owned(),
-            translations: vec![Translation { template, review }],
+            translations: vec![Translation {
+                template,
+                review,
+                values: Default::default(),
+            }],
             unfit: Vec::new(),
         });
         (new.rules, new.ttl_seconds) = (rules, Some(300));

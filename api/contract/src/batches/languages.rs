@@ -61,4 +61,9 @@ pub struct BatchTranslation {
     /// Its parts in Meta's format.
     #[schema(value_type = Vec<Object>)]
     pub components: TemplateComponents,
+    /// The values that it has in place of the batch's `parameters`.
+    #[serde(default)]
+    pub parameters: std::collections::BTreeMap<String, String>,
+    /// Id of the file that it has in place of the batch's, while the account has it.
+    pub media_id: Option<u64>,
 }

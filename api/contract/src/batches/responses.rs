@@ -31,7 +31,8 @@ pub struct BatchContent {
     /// The values of its variables.
     #[serde(default)]
     pub parameters: std::collections::BTreeMap<String, String>,
-    /// Id of the file of all messages, while the account has it.
+    /// Id of the file of all messages whose translation has none of its own, while the account
+    /// has it.
     pub media_id: Option<u64>,
     /// Its parts in Meta's format, as they were when the batch was created or an edit was accepted.
     #[schema(value_type = Option<Vec<Object>>)]

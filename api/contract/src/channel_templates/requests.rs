@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 use utoipa::openapi::{Array, Object, RefOr, Schema};
+use zajil_model::batch::cohort::MAX_LANGUAGES;
 use zajil_model::channel_template::{
     MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateComponents, TemplateSlots,
 };
@@ -10,6 +11,7 @@ use zajil_model::problem::{self, Problem};
 use super::{MAX_STOP_BUTTONS, StopButtonChoice};
 use crate::json::JsonValue;
 use crate::lists::ListName;
+use crate::media::MediaChoice;
 use crate::schema;
 use crate::sends::Parameters;
 use crate::validate::field;
@@ -38,6 +40,27 @@ request_body! {
         /// Only for batches: the column that chooses the translation of each row, with values such
         /// as `ar`, `Arabic` or `en-GB`. Rows for which the template has none get `language`.
         language_column: Option<ListName>,
+        /// With `language_column`: the values and files of up to 63 other languages. What a
+        /// translation does not have here, it takes from `parameters`, `components` and `media`.
+        translations: Items<TranslationValues, MAX_LANGUAGES, 0>,
+        /// Only for batches: whether each language for which the request names no file gets the
+        /// picture or video that was uploaded with its translation. Not with `components`.
+        use_samples: Option<bool>,
+    }
+}
+
+request_body! {
+    /// The values and the file of the messages in one language.
+    pub struct TranslationValues {
+        /// Meta's code of the translation, such as `ar`.
+        #[schema(example = "ar")]
+        language: String,
+        /// Values for some or all variables. `{{column}}` inserts the value of a column.
+        parameters: Option<Parameters>,
+        /// All parameters in Meta's own format, in place of `parameters`.
+        components: Option<Components>,
+        /// The file of the header.
+        media: Option<MediaChoice>,
     }
 }
 
@@ -221,7 +244,7 @@ impl FromValue for TemplateCategory {
 }
 
 /// Parts or parameters of a template in the channel's own format, as JSON text.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Components(pub Box<str>);
 
 impl Components {

@@ -47,6 +47,10 @@ pub struct ListedChannelTemplate {
     /// Parts of the template, in the channel's own format.
     #[schema(value_type = Vec<Object>)]
     pub components: TemplateComponents,
+    /// Id of the picture or video that was uploaded with this translation through Zajil. The file is
+    /// kept for 400 days, unless you delete it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sample_media_id: Option<u64>,
     /// The quick replies that opt a person out.
     pub stop_buttons: Option<Vec<StopButton>>,
     /// Time at which Zajil last found that the template was edited.

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use zajil_contract::accounts::GetAccount;
-use zajil_contract::batches::{BatchContent, BatchSummary, Exclusion, GetBatch, GetBatchContent};
+use zajil_contract::batches::{BatchContent, BatchSummary, Exclusion, GetBatchContent};
 use zajil_contract::overview::GetCampaign;
 
+use super::files::{FILES_OF, MAIN_FILE, USES_LINKS, file_field};
+use super::languages::{LANGUAGE_COLUMN, NO_COLUMN, own_names};
 use super::plan::{ALL_CONTACTS, KEPT_LIST, exclusion_prefixes};
 use super::{Step, schedule};
 use crate::failure::Failure;
@@ -26,25 +28,26 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
     ] {
         people.set(name, visit.remembered(name).unwrap_or(usual.or_empty()));
     }
-    if let Some(id) = link.optional("copy") {
+    // A follow-up is a duplicate whose audience the link names.
+    if let Some(id) = link.optional("copy").or(link.optional("batch_id")) {
+        let is_follow_up = !link.has("copy");
         let found = api.get(GetCampaign::call(id)).await?;
         let batch = found.batch.batch;
         let content = api.get(GetBatchContent::call(batch.id)).await?;
-        copy(&batch, &content, &mut message, &mut people);
-        message.set("name", name_of_copy(visit, &batch.name));
-        // The copy of a rehearsal is usually the real campaign, so it gets the usual proposal.
-        if !found.is_simulated {
+        copy_message(&content, &mut message, &mut people);
+        rules = schedule::copied(&Rules::of_batch(&batch));
+        if is_follow_up {
+            let name = visit.translate("Follow-up: {}").replace("{}", &batch.name);
+            message.set("name", name);
+            people.set("source", "campaign");
+        } else {
+            message.set("name", name_of_copy(visit, &batch.name));
+            copy_audience(&batch, &content, &mut people);
+        }
+        // The duplicate of a rehearsal is usually the real campaign, so it gets the usual proposal.
+        if is_follow_up || !found.is_simulated {
             take_numbers(&batch, &mut message);
         }
-        rules = schedule::copied(&Rules::of_batch(&batch));
-    } else if let Some(id) = link.optional("batch_id") {
-        let batch = api.get(GetBatch::call(id)).await?.batch;
-        people.set("source", "campaign");
-        take_numbers(&batch, &mut message);
-        message.set(
-            "name",
-            visit.translate("Follow-up: {}").replace("{}", &batch.name),
-        );
     } else if link.has("group_ids") {
         people.set("source", "groups");
     }
@@ -59,7 +62,11 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
 /// Returns the forms that describe a batch exactly, with its times and the rows of its list.
 pub(super) fn of_edited(batch: &BatchSummary, content: &BatchContent) -> BTreeMap<String, String> {
     let (mut message, mut people) = (Form::default(), Form::default());
-    copy(batch, content, &mut message, &mut people);
+    copy_message(content, &mut message, &mut people);
+    copy_audience(batch, content, &mut people);
+    if content.template.is_some() && content.language_column.is_none() {
+        people.set(LANGUAGE_COLUMN, NO_COLUMN);
+    }
     take_numbers(batch, &mut message);
     message.set("name", &batch.name);
     people.set("country", batch.country.or_empty());
@@ -79,15 +86,57 @@ pub(super) fn name_of_copy(visit: &Visit, name: &str) -> String {
     visit.translate("{} (copy)").replace("{}", name)
 }
 
-fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people: &mut Form) {
+/// Copies the text or the template, with its files, its variables and its language column.
+fn copy_message(content: &BatchContent, message: &mut Form, people: &mut Form) {
     message.set("content", &content.content);
-    message.set("media_id", joined(content.media_id));
+    message.set(MAIN_FILE, joined(content.media_id));
     if let Some(name) = &content.template {
-        message.set(
-            "template",
-            format!("{name} ({})", content.language.or_empty()),
-        );
+        let template = format!("{name} ({})", content.language.or_empty());
+        message.set(FILES_OF, &template);
+        message.set("template", template);
     }
+    if content.parameters.contains_key("header") {
+        message.set(USES_LINKS, "on");
+    }
+    if content.skip_identical {
+        people.set("duplicates", "keep");
+    }
+    people.set(LANGUAGE_COLUMN, content.language_column.or_empty());
+    for (name, value) in &content.parameters {
+        let (column, text) = column_and_text(value);
+        people.set(&format!("column.{name}"), column);
+        people.set(&format!("parameters.{name}"), text);
+    }
+    for translation in &content.translations {
+        let language = &translation.language;
+        message.set(&file_field(language), joined(translation.media_id));
+        for (name, value) in &translation.parameters {
+            let (column, text) = column_and_text(value);
+            let column = match column {
+                _ if column == people.text(&format!("column.{name}")) && !text.is_empty() => "",
+                "" => NO_COLUMN,
+                _ => column,
+            };
+            let [column_field, text_field] = own_names(language, name);
+            people.set(&column_field, column);
+            people.set(&text_field, text);
+        }
+    }
+}
+
+/// Splits the value of a variable into its column and its default, either of which may be empty.
+fn column_and_text(value: &str) -> (&str, &str) {
+    let inner = value
+        .strip_prefix("{{")
+        .and_then(|rest| rest.strip_suffix("}}"));
+    match inner.filter(|inner| !inner.contains("{{")) {
+        Some(inner) => inner.split_once('|').unwrap_or((inner, "")),
+        None => ("", value),
+    }
+}
+
+/// Copies the sources, the filter and the exclusions.
+fn copy_audience(batch: &BatchSummary, content: &BatchContent, people: &mut Form) {
     // The definition of the audience, and not its people: a group has changed since, and a list of
     // appointments is out of date.
     match batch
@@ -98,14 +147,10 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
         Some(audience) => take_audience(audience, people),
         None => people.set("source", "file"),
     }
-    if content.skip_identical {
-        people.set("duplicates", "keep");
-    }
     for condition in &batch.only {
         people.add("only", condition);
     }
     people.set("date_order", joined(&batch.date_order));
-    people.set("language_column", content.language_column.or_empty());
     if let Some(excluded) = &batch.exclude {
         people.set("exclude_group_ids", joined(&excluded.group_ids));
         for (rows, prefix) in excluded.batches.iter().zip(exclusion_prefixes()) {
@@ -113,17 +158,6 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
             people.set(&format!("{prefix}outcome"), &rows.outcome);
             people.set(&format!("{prefix}button"), rows.button.or_empty());
         }
-    }
-    for (name, value) in &content.parameters {
-        let inner = value
-            .strip_prefix("{{")
-            .and_then(|rest| rest.strip_suffix("}}"));
-        let (column, text) = match inner.filter(|inner| !inner.contains("{{")) {
-            Some(inner) => inner.split_once('|').unwrap_or((inner, "")),
-            None => ("", value.as_str()),
-        };
-        people.set(&format!("column.{name}"), column);
-        people.set(&format!("parameters.{name}"), text);
     }
 }
 

@@ -8,6 +8,7 @@ use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
 use zajil_contract::words::RowOutcome;
 
+use super::files::{FILES_OF, USES_LINKS, file_field};
 use super::plan::{ALL_CONTACTS, KEPT_LIST, Plan};
 use super::{Step, tabs};
 use crate::failure::{Failure, Outcome};
@@ -182,18 +183,6 @@ impl StepPage<'_> {
         self.tried.as_ref().is_some_and(|tried| tried.partial)
     }
 
-    /// `None` unless the template has several languages, or a column is chosen already.
-    fn language_field(&self) -> Option<Field> {
-        let (visit, template) = (self.visit, self.composer.template.as_ref()?);
-        let fallback = visit.language_name(&template.language);
-        let field = Field::new("language_column", visit.translate("Language column"))
-            .option("", visit.translate_with("None: {} for everyone", fallback))
-            .options(&self.plan.names.columns)
-            .hint(visit.translate("Each recipient gets the template in their language. If it has no such translation, they get the one you chose in the Message step."));
-        let is_offered = self.composer.translations.len() > 1 || visit.form.has("language_column");
-        is_offered.then(|| field.kept(visit))
-    }
-
     fn languages(&self) -> &[PreviewLanguage] {
         self.tried
             .as_ref()
@@ -202,7 +191,7 @@ impl StepPage<'_> {
 
     /// How the first message in a language looks.
     fn look_of(&self, part: &PreviewLanguage) -> Preview {
-        filled(&self.composer.preview_in(&part.language), &part.sample)
+        filled(&self.plan.preview_in(&part.language), &part.sample)
     }
 
     /// The API counts the rows that a column leaves out among those of people who have opted out.

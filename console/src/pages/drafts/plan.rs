@@ -9,10 +9,12 @@ use zajil_contract::batches::drafts::{
 use zajil_contract::batches::{Audience, EarlierRows, GetBatch, NewBatch};
 use zajil_contract::causes::{Cause, code};
 use zajil_contract::channel_templates::BatchTemplate;
-use zajil_contract::media::{GetMedia, MediaChoice};
+use zajil_contract::media::{Media, MediaChoice};
 use zajil_contract::route::Fields;
 
 use super::edit::Edited;
+use super::files::{self, MAIN_FILE, USES_LINKS, file_field};
+use super::languages::{LANGUAGE_COLUMN, NO_COLUMN, own_names};
 use super::schedule::Schedule;
 use super::{Step, saved_text};
 use crate::failure::Failure;
@@ -36,6 +38,8 @@ pub(super) struct Plan {
     pub(super) visit: Visit,
     pub(super) draft: Draft,
     pub(super) composer: Composer,
+    /// The files of the other translations, by their language.
+    pub(super) files: BTreeMap<Box<str>, Media>,
     pub(super) schedule: Schedule,
     pub(super) edited: Option<Edited>,
     pub(super) filter: Filter,
@@ -51,12 +55,9 @@ impl Plan {
     /// Reads as much as the step needs.
     pub(super) async fn read(request: &Visit, draft: Draft, step: Step) -> Result<Self, Failure> {
         let forms = [Step::Message, Step::Recipients].map(|step| saved_text(&draft, step.word()));
-        let visit = request.with_form(Form::parse(forms.join("&").as_bytes()));
-        let file = match visit.form.number("media_id").as_u64() {
-            Some(id) => visit.api().find(GetMedia::call(id)).await?,
-            None => None,
-        };
-        let composer = Composer::read(&visit, file).await?;
+        let mut visit = request.with_form(Form::parse(forms.join("&").as_bytes()));
+        let mut composer = Composer::read(&visit, None).await?;
+        let files = files::read(&mut visit, &mut composer).await?;
         let mut plan = Self {
             schedule: Schedule::of(&draft),
             edited: Edited::of(&draft),
@@ -68,6 +69,7 @@ impl Plan {
             visit,
             draft,
             composer,
+            files,
         };
         if step == Step::Message {
             return Ok(plan);
@@ -128,20 +130,30 @@ impl Plan {
         let unfilled = variables.find(|name| parameter(visit, name).is_none());
         let unfilled = unfilled.map(|name| format!("parameters.{name}"));
         let has_message = form.has("template") || form.has("content") || composer.file.is_some();
-        let has_lost_file =
-            form.has("media_id") && composer.takes_file() && composer.file.is_none();
+        let lacks_file = composer.takes_file() && composer.file.is_none();
+        let mut translations = composer.translations_with_file().into_iter();
+        let lost_file = translations
+            .find(|one| {
+                form.has(&file_field(&one.language)) && !self.files.contains_key(&one.language)
+            })
+            .map(|one| file_field(&one.language))
+            .or_else(|| (lacks_file && form.has(MAIN_FILE)).then(|| MAIN_FILE.to_owned()));
         let has_passed = self.schedule.start_at.is_some_and(|at| at <= visit.now());
         let (field, text) = match (step, unfilled.as_deref()) {
             (Step::Message, _) if !form.has("name") => {
                 ("name", visit.translate("Enter a campaign name."))
             }
-            (Step::Message, _) if has_lost_file => (
-                "media_id",
+            (Step::Message, _) if lost_file.is_some() => (
+                lost_file.as_deref().unwrap_or_default(),
                 visit.translate("The attached file is no longer stored. Upload it again."),
             ),
             (Step::Message, _) if !has_message => (
                 "content",
                 visit.translate("Choose a template or write a message."),
+            ),
+            (Step::Message, _) if lacks_file && composer.template.is_some() && !form.has(USES_LINKS) => (
+                MAIN_FILE,
+                visit.translate("This template has an image, video or document in its header. Choose the file."),
             ),
             (Step::Message, _) => return composer.check_template(visit),
             (Step::Recipients, _) if !self.has_people() => (
@@ -221,7 +233,8 @@ impl Plan {
         let template = BatchTemplate::fields()
             .name(&template.name)
             .language(&template.language)
-            .language_column(form.optional("language_column"))
+            .language_column(self.language_column())
+            .translations(self.own_values())
             .parameters(BTreeMap::from_iter(names.map(|name| (name, value(name)))))
             .replace_line_breaks(true);
         batch.channel_template(template)
@@ -308,8 +321,14 @@ impl Plan {
         }))
     }
 
-    /// Forgets columns that the list does not have, and gives variables the columns of their names.
+    /// Forgets columns that the list does not have, and gives the variables and the language the
+    /// columns of their names.
     fn match_columns(&mut self) {
+        if !self.visit.form.has(LANGUAGE_COLUMN)
+            && let Some(column) = self.proposed_language_column().cloned()
+        {
+            self.visit.form.set(LANGUAGE_COLUMN, column);
+        }
         let (form, columns) = (&mut self.visit.form, &self.names.columns);
         if columns.is_empty() {
             return;
@@ -322,6 +341,13 @@ impl Plan {
             let own = column_like(columns, name).filter(|_| wants_column);
             let column = column_like(columns, form.text(&field)).or(own);
             form.set(&field, column.unwrap_or_default());
+            for translation in self.composer.other_languages() {
+                let [field, _] = own_names(&translation.language, name);
+                if form.text(&field) != NO_COLUMN {
+                    let column = column_like(columns, form.text(&field));
+                    form.set(&field, column.unwrap_or_default());
+                }
+            }
         }
     }
 }

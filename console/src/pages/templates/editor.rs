@@ -46,6 +46,7 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
         if visit.form.has("translate") {
             page.original = Some(template);
         } else {
+            page.file = super::sample(visit, &template).await?;
             page.existing = Some(template);
         }
     }

@@ -34,6 +34,7 @@ mod send;
 mod set;
 mod start;
 mod test_send;
+mod translations;
 mod upload;
 
 /// Subcommands of `zajil campaign`.

@@ -73,10 +73,8 @@ pub(super) async fn show(client: &NodeClient, args: &SendArgs, json: bool) -> Re
 pub(super) async fn of_command(client: &NodeClient, args: &SendArgs) -> Result<Reply<Preview>> {
     let excluded = args.audience.excluded(client).await?;
     let media = send::choose_media(client, args).await?;
-    let preview = fetch(client, args, send::request(args, media.as_ref(), excluded)).await;
-    if let Some(media) = media {
-        media.discard(client).await?;
-    }
+    let preview = fetch(client, args, send::request(args, &media, excluded)).await;
+    media.discard(client).await?;
     preview
 }
 

@@ -16,6 +16,7 @@ use zajil_contract::words::{BatchState, Duplicates};
 
 use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
+use super::translations::{Files, TranslationOptions};
 use super::upload::ListUpload;
 use super::{audience, confirm, preview, progress, screen};
 use crate::client::{Client, NodeClient};
@@ -87,6 +88,9 @@ pub struct SendArgs {
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
+    /// Values and files of the other languages.
+    #[command(flatten)]
+    pub translations: TranslationOptions,
     /// JSON file with the template's parameters in Meta's format, for example for the cards of a
     /// carousel. Its strings can contain {{column}}.
     #[arg(long, value_name = "FILE", requires = "any_template", conflicts_with = "parameters", value_parser = input::named_json_file())]
@@ -158,6 +162,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         ("--language", args.language.is_some()),
         ("--language-column", args.language_column.is_some()),
         ("--parameter", !args.parameters.is_empty()),
+        ("--use-samples", args.translations.use_samples),
         ("--components", args.components.is_some()),
         ("--replace-line-breaks", args.replace_line_breaks),
     ])?;
@@ -245,7 +250,7 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         Some(existing) => (existing.batch.id, None),
         None => {
             let excluded = args.audience.excluded(client).await?;
-            let request = request(args, choose_media(client, args).await?.as_ref(), excluded);
+            let request = request(args, &choose_media(client, args).await?, excluded);
             (create(client, args, request.clone()).await?, Some(request))
         }
     };
@@ -291,21 +296,16 @@ async fn start(client: &NodeClient, id: u64, times: &TimeOptions) -> Result<()> 
     Ok(())
 }
 
-/// Returns the media file of the batch. Uploads it if necessary.
-pub(super) async fn choose_media(client: &NodeClient, args: &SendArgs) -> Result<Option<Choice>> {
-    match &args.media {
-        Some(media) => {
-            let choice = Choice::new(client, media, args.media_type.as_deref());
-            choice.await.map(Some)
-        }
-        None => Ok(None),
-    }
+/// Returns the media files of the batch. Uploads them if necessary.
+pub(super) async fn choose_media(client: &NodeClient, args: &SendArgs) -> Result<Files> {
+    let (media, kind) = (args.media.as_deref(), args.media_type.as_deref());
+    args.translations.files(client, media, kind).await
 }
 
 /// Returns the body of the request that creates the batch.
 pub(super) fn request(
     args: &SendArgs,
-    media: Option<&Choice>,
+    files: &Files,
     excluded: Option<Fields<Audience>>,
 ) -> Fields<NewBatch> {
     let file_name = || match args.file.as_deref().and_then(Path::file_stem) {
@@ -317,7 +317,7 @@ pub(super) fn request(
     };
     let parameters: BTreeMap<_, _> = args.parameters.iter().cloned().collect();
     let template = args.template.name().map(|name| {
-        BatchTemplate::fields()
+        let template = BatchTemplate::fields()
             .name(name)
             .language(&args.language)
             .given(args.language_column.as_ref(), |body, column| {
@@ -325,7 +325,8 @@ pub(super) fn request(
             })
             .parameters(parameters)
             .components(&args.components)
-            .replace_line_breaks(args.replace_line_breaks.then_some(true))
+            .replace_line_breaks(args.replace_line_breaks.then_some(true));
+        args.translations.apply(template, files)
     });
     let duplicates = if args.keep_duplicates {
         Duplicates::Keep
@@ -338,7 +339,7 @@ pub(super) fn request(
         .name(args.name.clone().unwrap_or_else(file_name))
         .instances(&args.instance)
         .content(&args.content)
-        .media(media.map(Choice::fields))
+        .media(files.main.as_ref().map(Choice::fields))
         .template_id(args.template.saved_text())
         .ttl(args.ttl.map(|time| time.as_secs()))
         .country(&args.country)

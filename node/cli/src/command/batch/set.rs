@@ -12,6 +12,7 @@ use zajil_contract::route::Fields;
 use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
 use super::screen;
+use super::translations::TranslationOptions;
 use crate::client::{Client, NodeClient};
 use crate::command::filter::FilterArgs;
 use crate::command::instance::pair;
@@ -50,6 +51,9 @@ pub struct SetArgs {
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
+    /// Values and files of the other languages.
+    #[command(flatten)]
+    pub translations: TranslationOptions,
     /// JSON file with the parameters in Meta's format, instead of --parameter.
     #[arg(long, value_name = "FILE", requires = "any_template", value_parser = input::named_json_file())]
     pub components: Option<Value>,
@@ -85,6 +89,7 @@ pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> R
         ("--language", args.language.is_some()),
         ("--language-column", args.language_column.is_some()),
         ("--parameter", !args.parameters.is_empty()),
+        ("--use-samples", args.translations.use_samples),
         ("--components", args.components.is_some()),
         ("--replace-line-breaks", args.replace_line_breaks),
     ])?;
@@ -140,8 +145,10 @@ fn change(args: &SetArgs) -> Fields<BatchChange> {
 }
 
 async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<BatchReplacement>> {
+    let files = args.translations.files(client, args.media.as_deref(), None);
+    let files = files.await?;
     let template = args.template.name().map(|name| {
-        BatchTemplate::fields()
+        let template = BatchTemplate::fields()
             .name(name)
             .language(&args.language)
             .given(args.language_column.as_ref(), |body, column| {
@@ -149,17 +156,14 @@ async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<Batch
             })
             .parameters(BTreeMap::from_iter(args.parameters.clone()))
             .components(&args.components)
-            .replace_line_breaks(args.replace_line_breaks)
+            .replace_line_breaks(args.replace_line_breaks);
+        args.translations.apply(template, &files)
     });
-    let media = match &args.media {
-        Some(media) => Some(Choice::new(client, media, None).await?.fields()),
-        None => None,
-    };
     let body = BatchReplacement::fields()
         .content(args.content.clone().map(input::text).transpose()?)
         .template_id(args.template.saved_text())
         .channel_template(template)
-        .media(media)
+        .media(files.main.as_ref().map(Choice::fields))
         .audience(args.audience.taken(client).await?)
         .exclude(args.audience.excluded(client).await?)
         .only((args.no_filter || !args.filter.only.is_empty()).then_some(&args.filter.only))

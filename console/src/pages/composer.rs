@@ -9,7 +9,6 @@ use zajil_contract::words::TemplateStatus;
 use super::numbers::NumberChoice;
 use super::templates;
 use crate::failure::{Failure, Outcome};
-use crate::view::OrEmpty;
 use crate::view::field::Field;
 use crate::view::preview::Preview;
 use crate::visit::Visit;

@@ -14,7 +14,6 @@ use super::fields::EditorFields;
 use super::stop_buttons::declared_scope;
 use crate::failure::{Failure, Outcome};
 use crate::pages::composer::{chosen_file, uploaded_file};
-use crate::view::OrEmpty;
 use crate::view::preview::Preview;
 use crate::visit::Visit;
 

@@ -49,8 +49,9 @@ async fn with_pictures() -> (TestServer, [Value; 2]) {
 }
 
 fn sale(field: &str, value: Value) -> Value {
-    let template =
-        json!({ "name": "sale", "language": "en_US", "language_column": "Language", field: value });
+    let mut template =
+        json!({ "name": "sale", "language": "en_US", "language_column": "Language" });
+    template[field] = value;
     json!({ "name": "Sale", "instance": "my-instance", "channel_template": template })
 }
 

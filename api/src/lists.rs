@@ -2,25 +2,26 @@
 
 use std::cmp::Reverse;
 
+use zajil_actors::batch::reading::RowReader;
 use zajil_actors::batch::{RefusalCounts, RefusedRow};
+use zajil_contract::batches::AnswerColumn;
 use zajil_contract::causes::Cause;
 use zajil_contract::lists::{Conditions, EqualRefusals, RefusedRowBody};
 use zajil_contract::validate::sentences_by_field;
 use zajil_lists::ListOptions;
 use zajil_model::column::{DateOrder, Filter};
 
-pub(crate) mod block;
-pub(crate) mod columns;
 pub(crate) mod csv_text;
 pub(crate) mod import;
 mod media_type;
-mod recipient;
-pub(crate) mod rows;
 pub(crate) mod source;
-mod survey;
-mod tally;
 mod text_list;
 mod workbook;
+
+pub(crate) fn show_answer_columns(reader: &RowReader) -> Vec<AnswerColumn> {
+    let columns = reader.tally.answer_columns(&reader.only).into_iter();
+    Vec::from_iter(columns.map(|(column, values)| AnswerColumn { column, values }))
+}
 
 pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
     RefusedRowBody {

@@ -15,6 +15,8 @@ use crate::invisible::is_invisible;
 use crate::phone::{Country, InvalidPhone, Phone};
 use crate::problem::{self, Problem};
 
+pub mod written;
+
 /// Maximum length of a user id without its country, as Meta documents it.
 pub const MAX_USER_ID: usize = 128;
 

@@ -61,6 +61,7 @@ mod price;
 pub mod provenance;
 mod rate;
 mod reader;
+pub mod reading;
 pub mod receipts;
 mod recent;
 pub mod record;

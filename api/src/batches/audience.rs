@@ -1,6 +1,7 @@
 //! Routes that copy groups of contacts and rows of earlier batches into a batch, or preview that.
 
 use futures_util::future::join;
+use zajil_actors::batch::reading::RowReader;
 use zajil_actors::batch::{
     AudienceReader, BatchError, BatchRecord, Duplicates, KeptRows, NewBatch, Upload, UploadRow,
 };
@@ -21,7 +22,6 @@ use super::upload::{show_upload_result, upload_message};
 use crate::auth::Caller;
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
-use crate::lists::rows::RowReader;
 use crate::state::ApiState;
 
 pub(super) async fn add_batch_audience(

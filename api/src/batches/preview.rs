@@ -5,6 +5,8 @@ use std::ops::{ControlFlow, Deref};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::{BatchError, BatchPreview, NewBatch, Progress, ShownColumns};
+use zajil_actors::batch::reading::RowBlock;
+use zajil_actors::batch::reading::{ListOrigin, RowReader, list_problem};
 use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;
@@ -28,9 +30,7 @@ use crate::call::{Call, Context};
 use crate::channel_templates::stop_buttons;
 use crate::error::{Answer, ApiError};
 use crate::limits::reads::ReadPermit;
-use crate::lists::block::RowBlock;
-use crate::lists::rows::{ListOrigin, RowReader, refused_list};
-use crate::lists::{show_refusals, show_refused_row};
+use crate::lists::{show_answer_columns, show_refusals, show_refused_row};
 use form::PreviewForm;
 use sample::{show_languages, show_sample};
 
@@ -113,6 +113,7 @@ fn show_preview(
     forecast: Option<Forecast>,
     now: Timestamp,
 ) -> Preview {
+    let answer_columns = show_answer_columns(&reader);
     let RowReader { tally, only, .. } = reader;
     let Progress {
         rows_received,
@@ -146,7 +147,7 @@ fn show_preview(
         hidden: list.hidden,
         left_out: tally.left_out + preview.progress.overruled,
         capped: preview.capped,
-        answer_columns: tally.answer_columns(&only),
+        answer_columns,
         column_values: Vec::from_iter(counted.into_iter().map(Into::into)),
         uncompared: only.uncompared().map(Into::into).collect(),
         consent_columns: tally.read_columns(&only),
@@ -286,7 +287,7 @@ async fn try_out(
                     ControlFlow::Continue(())
                 }
             });
-            let list = list.map_err(|error| refused_list(&error))?;
+            let list = list.map_err(|error| ApiError::from(list_problem(&error)))?;
             let is_partial = has_enough?;
             block.finish().map_or(Ok(false), add)?;
             if preview.begins_again() {

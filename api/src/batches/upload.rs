@@ -5,6 +5,7 @@
 //! at the end of the file.
 
 use axum::extract::Request;
+use zajil_actors::batch::reading::{ListOrigin, RowReader};
 use zajil_actors::batch::{BatchRecord, Progress, Upload, UploadProgress};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::{RowNumber, UploadResult};
@@ -18,7 +19,6 @@ use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::{Call, Context};
 use crate::error::Answer;
-use crate::lists::rows::{ListOrigin, RowReader};
 use crate::lists::source::ListSource;
 use crate::lists::{list_options, show_refusals, show_refused_row};
 

@@ -1,5 +1,6 @@
 //! The names that the columns of contacts have, and those that they cannot have.
 
+use zajil_actors::batch::reading::{CONTACT_GROUPS, OPT_OUT_SCOPE};
 use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};
 use zajil_contract::lists::Conditions;
 use zajil_lists::quoted;
@@ -9,7 +10,6 @@ use zajil_model::problem::{self, Problem};
 
 use crate::call::{Call, Context};
 use crate::error::{Answer, ApiError};
-use crate::lists::columns::{CONTACT_GROUPS, OPT_OUT_SCOPE};
 
 /// The columns that every account has.
 pub(super) const STANDARD: [&str; 2] = ["name", "label"];

@@ -5,11 +5,11 @@
 //! doubled. A group without a name is written as its id, which no name can be.
 
 use rustc_hash::FxHashMap;
+pub(super) use zajil_actors::batch::reading::CONTACT_GROUPS as NAME;
 use zajil_actors::directory::ContactGroup;
 
 use crate::call::Context;
 use crate::error::Answer;
-pub(super) use crate::lists::columns::CONTACT_GROUPS as NAME;
 use crate::lists::import::Mode;
 
 const SEPARATOR: &str = " | ";

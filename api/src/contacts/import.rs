@@ -18,7 +18,7 @@ use crate::call::{Call, Context};
 use crate::error::Answer;
 use crate::lists::import::{Import, Mode};
 use crate::lists::source::ListSource;
-use crate::lists::{filter, list_options};
+use crate::lists::{filter, list_options, show_answer_columns};
 
 /// The parameters that an import and its preview share.
 struct Request {
@@ -186,7 +186,7 @@ fn finish(
         .changed_columns
         .sort_by_cached_key(|changed| place(&changed.column));
     counts.first_differing = changes.first_differing.map(|phone| phone.to_string());
-    counts.answer_columns = import.reader.tally.answer_columns(&import.reader.only);
+    counts.answer_columns = show_answer_columns(&import.reader);
     (import.result.added, import.result.existing) = (writer.added, writer.existing);
     import.result.ignored_columns = reader.layout.ignored;
     let (mut imported, warnings) = import.finish(list)?;

@@ -1,5 +1,6 @@
 //! Reads a row of a list as a contact.
 
+use zajil_actors::batch::reading::note_name;
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
@@ -10,7 +11,6 @@ use zajil_model::problem::{self, Problem};
 use super::cells::CellReview;
 use super::group_column;
 use super::layout::Layout;
-use crate::lists::columns::note_name;
 
 pub(super) struct ContactReader {
     pub(super) layout: Layout,

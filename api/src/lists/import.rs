@@ -1,6 +1,8 @@
 //! What the imports of contacts and opt-outs share: they count their rows, and name the refused
 //! ones and the ignored columns.
 
+use zajil_actors::batch::reading::{ImportedConsent, RowReader, list_problem};
+use zajil_actors::batch::reading::{cells, note_name};
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
@@ -11,8 +13,6 @@ use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
-use super::columns::{cells, note_name};
-use super::rows::{ImportedConsent, RowReader, refused_list};
 use super::show_refused_row;
 use super::source::ListSource;
 use crate::error::ApiError;
@@ -114,7 +114,7 @@ impl Import {
         list: &ListSource<'_>,
     ) -> Result<(Imported, Vec<Problem>), ApiError> {
         if list.is_empty() {
-            return Err(refused_list(&ListError::Empty));
+            return Err(ApiError::from(list_problem(&ListError::Empty)));
         }
         let Self {
             result,

@@ -1,10 +1,10 @@
 //! Content types of uploads, and the formats that each allows.
 
 use http::HeaderMap;
+use zajil_actors::batch::reading::list_problem;
 use zajil_lists::{Format, ListError};
 use zajil_model::problem;
 
-use super::rows::refused_list;
 use crate::body;
 use crate::error::ApiError;
 
@@ -79,7 +79,7 @@ impl ListType {
                 let required = "text/csv if the body is CSV; as application/x-ndjson, each line is a JSON object";
                 ApiError::from(problem::wrong_media_type(required))
             }
-            error => refused_list(error),
+            error => ApiError::from(list_problem(error)),
         }
     }
 }

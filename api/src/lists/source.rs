@@ -1,11 +1,11 @@
 //! Reads the list in the body of a request, block by block.
 
 use axum::extract::Request;
+use zajil_actors::batch::reading::RowBlock;
 use zajil_lists::{ListOptions, Row, Summary};
 use zajil_model::problem::Problem;
 use zajil_model::time::Mono;
 
-use super::block::RowBlock;
 use super::media_type::ListType;
 use super::text_list::TextList;
 use super::workbook::WorkbookRows;

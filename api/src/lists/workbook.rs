@@ -3,11 +3,11 @@
 use std::ops::ControlFlow;
 
 use tokio::sync::mpsc;
+use zajil_actors::batch::reading::RowBlock;
+use zajil_actors::batch::reading::list_problem;
 use zajil_lists::{ListError, ListOptions, Row, Summary};
 use zajil_tasks::Task;
 
-use super::block::RowBlock;
-use super::rows::refused_list;
 use crate::body::BufferedBody;
 use crate::error::ApiError;
 use crate::state::ApiState;
@@ -62,6 +62,6 @@ impl WorkbookRows {
             tracing::error!(%error, "a workbook could not be read");
             ApiError::INTERNAL
         })?;
-        read.map_err(|error| refused_list(&error))
+        read.map_err(|error| ApiError::from(list_problem(&error)))
     }
 }

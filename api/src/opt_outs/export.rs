@@ -1,6 +1,7 @@
 //! Route that downloads opt-outs as CSV, and the reading of its columns in an import.
 
 use futures_util::stream;
+use zajil_actors::batch::reading::OPT_OUT_SCOPE as SCOPE;
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::PageRequest;
 use zajil_actors::opt_outs::{CONTACT_IMPORT, Suppression};
@@ -17,7 +18,6 @@ use zajil_model::time::Timestamp;
 
 use crate::call::{Call, Reply};
 use crate::error::Answer;
-use crate::lists::columns::OPT_OUT_SCOPE as SCOPE;
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;

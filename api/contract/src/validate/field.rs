@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use zajil_egress::Target;
+pub use zajil_model::address::written::{read_address, read_chat};
 use zajil_model::address::{Address, InvalidAddress};
 use zajil_model::phone::{Country, InvalidPhone, Phone};
 use zajil_model::problem::{self, Problem};
@@ -160,28 +161,6 @@ pub fn number_text(value: JsonValue<'_>) -> Result<Cow<'_, str>, Problem> {
 /// Reads a phone number as people write it.
 pub fn read_phone(text: &str, country: Option<Country>) -> Result<Phone, Problem> {
     Phone::read(text, country).or_else(|error| old_ivorian(text, error.into()))
-}
-
-pub fn read_address(text: &str, country: Option<Country>) -> Result<Address, Problem> {
-    Address::read(text, country).or_else(|error| old_ivorian(text, error).map(Address::Phone))
-}
-
-/// Like [`read_address`], and also reads what only WhatsApp uses: the hidden ids and groups of
-/// linked phones.
-pub fn read_chat(text: &str, country: Option<Country>) -> Result<Address, Problem> {
-    Address::read_chat(text, country).or_else(|error| old_ivorian(text, error).map(Address::Phone))
-}
-
-/// Reads a refused number as one that Côte d'Ivoire had until 2021, which older accounts keep.
-fn old_ivorian(text: &str, error: InvalidAddress) -> Result<Phone, Problem> {
-    const OLD_IVORIAN: InvalidPhone = InvalidPhone::WrongLength {
-        code: 225,
-        digits: 8,
-    };
-    match error {
-        InvalidAddress::Phone(OLD_IVORIAN) => Phone::parse(text).map_err(|_| not_valid(error)),
-        _ => Err(not_valid(error)),
-    }
 }
 
 /// Reads a phone number or user id that selects stored data. Accepts more than [`read_address`]

@@ -8,6 +8,7 @@ use axum::extract::Request;
 use futures_util::TryStreamExt as _;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue};
+use zajil_actors::batch::reading::ListOrigin;
 use zajil_actors::drafts::{DraftId, DraftRecord, KeptList};
 use zajil_contract::batches::drafts::{
     AddDraftRows, Draft, DraftColumns, GetDraftColumns, TargetBatch, UploadDraftList,
@@ -24,7 +25,6 @@ use crate::call::Call;
 use crate::error::{Answer, ApiError};
 use crate::limits::reads::ReadPermit;
 use crate::lists::list_options;
-use crate::lists::rows::ListOrigin;
 
 /// With this type, the content decides the format, as in a preview.
 const ANY_FORMAT: HeaderValue = HeaderValue::from_static("application/vnd.ms-excel");

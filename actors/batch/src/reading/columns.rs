@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, CellFault, RowContent};
 use zajil_model::column::consent::{AskedColumns, Cell};
@@ -12,13 +11,14 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 
 use super::recipient::CodeCell;
+use crate::Wording;
 
 /// The column of an export that has the names of a contact's groups. Other programs use the plain
 /// word `groups` for their own purposes, so an import ignores that one.
-pub(crate) const CONTACT_GROUPS: &str = "contact_groups";
+pub const CONTACT_GROUPS: &str = "contact_groups";
 
 /// Only an export of opt-outs has a column of this name.
-pub(crate) const OPT_OUT_SCOPE: &str = "zajil_scope";
+pub const OPT_OUT_SCOPE: &str = "zajil_scope";
 
 #[derive(Debug)]
 pub(super) struct Column {
@@ -84,7 +84,7 @@ impl Column {
 /// The columns of the last row. Nearly all rows of a list have the same, so their names are looked
 /// up only once.
 #[derive(Debug, Default)]
-pub(crate) struct Columns {
+pub struct Columns {
     columns: Vec<Column>,
     pub(super) has_rows: bool,
     /// Whether one of Zajil's own exports is being imported.
@@ -159,12 +159,12 @@ impl Columns {
 }
 
 /// Adds a name to those for a response. Each JSON row can have new ones.
-pub(crate) fn note_name(names: &mut Vec<String>, name: &str) {
+pub fn note_name(names: &mut Vec<String>, name: &str) {
     if names.len() < MAX_COLUMNS && !names.iter().any(|known| known == name) {
         names.push(name.to_owned());
     }
 }
 
-pub(super) fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> + Clone {
+pub fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> + Clone {
     row.variables.iter().chain(&row.flagged.faulty)
 }

@@ -10,12 +10,12 @@ use super::columns::Column;
 
 /// Has at most [`MAX_COLUMNS`] columns, because each JSON row can have new ones.
 #[derive(Debug, Default)]
-pub(crate) struct Survey {
+pub struct Survey {
     /// The columns that may be about consent.
     pub(super) columns: Vec<SurveyedColumn>,
     /// The columns of the filter, or with `counts_all` every column.
-    pub(crate) counts: ValueCounts,
-    pub(crate) counts_all: bool,
+    pub counts: ValueCounts,
+    pub counts_all: bool,
     /// What the account's imports have asked about. Empty for a campaign's own list.
     pub(super) asked: AskedColumns,
 }
@@ -59,7 +59,7 @@ impl Survey {
     }
 
     /// Returns the columns in which a row has had a text.
-    pub(crate) fn filled_columns(&self) -> impl Iterator<Item = &str> {
+    pub fn filled_columns(&self) -> impl Iterator<Item = &str> {
         let is_filled = |column: &&SurveyedColumn| {
             let mut values = column.values.first().iter();
             values.any(|value| !value.is_empty())

@@ -1,6 +1,5 @@
 //! Passes the rows of a list to [`judge`], and notes its verdicts in their sources.
 
-use zajil_actors::batch::RowSource;
 use zajil_lists::RowContent;
 use zajil_model::address::Address;
 use zajil_model::column::consent::{
@@ -10,15 +9,16 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
 use super::RowReader;
+use crate::RowSource;
 
 /// What an import of contacts learns from its rows, also from those that it does not take.
 #[derive(Debug)]
-pub(in crate::lists) struct ImportedConsent {
-    pub(in crate::lists) import: ImportTag,
+pub struct ImportedConsent {
+    pub import: ImportTag,
     /// The person and the answers of the last row, until the import takes them.
-    pub(in crate::lists) last_row: Option<(Address, Answers)>,
+    pub last_row: Option<(Address, Answers)>,
     /// The warning about the first cell that is guessed to mean stop.
-    pub(in crate::lists) stop_mark: Option<Problem>,
+    pub stop_mark: Option<Problem>,
 }
 
 impl ImportedConsent {

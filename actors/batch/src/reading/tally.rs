@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use zajil_contract::batches::AnswerColumn;
 use zajil_lists::left_out_warning;
 use zajil_model::address::Address;
 use zajil_model::column::Filter;
@@ -16,16 +15,16 @@ use super::survey::{Survey, SurveyedColumn};
 const MAX_PEOPLE: usize = 200_000;
 
 #[derive(Debug, Default)]
-pub(crate) struct Tally {
-    pub(super) wanted: Wanted,
-    pub(crate) left_out: u64,
+pub struct Tally {
+    pub wanted: Wanted,
+    pub left_out: u64,
     /// Those of `left_out` that a batch shows as not in its filter.
     not_in_filter: u64,
     /// Those of `left_out` for which a contact has stored a no.
     by_stored_answer: u64,
     /// Columns in which a cell was obeyed.
-    pub(crate) columns: Vec<String>,
-    pub(crate) survey: Survey,
+    pub columns: Vec<String>,
+    pub survey: Survey,
     selected: HashSet<Address>,
     /// The first person who had a row left out by `only` after another was selected.
     unmet_late: Option<Address>,
@@ -65,7 +64,7 @@ impl Tally {
     }
 
     /// Returns the columns whose meaning the sender has decided, and those that were obeyed.
-    pub(crate) fn read_columns(&self, only: &Filter) -> Vec<String> {
+    pub fn read_columns(&self, only: &Filter) -> Vec<String> {
         let mut names = Vec::new();
         for name in decided_columns(only).chain(self.columns.iter().map(String::as_str)) {
             note_name(&mut names, name);
@@ -73,8 +72,8 @@ impl Tally {
         names
     }
 
-    /// Returns the columns about which the sender may want to decide.
-    pub(crate) fn answer_columns(&self, only: &Filter) -> Vec<AnswerColumn> {
+    /// Returns the columns about which the sender may want to decide, each with its first values.
+    pub fn answer_columns(&self, only: &Filter) -> Vec<(String, Vec<String>)> {
         let is_open = |column: &&SurveyedColumn| {
             let is_obeyed = self.columns.contains(&column.name);
             if self.wanted == Wanted::Contacts {
@@ -86,14 +85,9 @@ impl Tally {
                 is_guessed || self.survey.doubts(column, self.wanted)
             }
         };
-        let show = |column: &SurveyedColumn| AnswerColumn {
-            column: column.name.clone(),
-            values: column.values.first().to_vec(),
-        };
-        let decided = decided_columns(only).map(|name| AnswerColumn {
-            column: name.to_owned(),
-            values: self.survey.values_of(name).to_vec(),
-        });
+        let show = |column: &SurveyedColumn| (column.name.clone(), column.values.first().to_vec());
+        let decided = decided_columns(only)
+            .map(|name| (name.to_owned(), self.survey.values_of(name).to_vec()));
         decided
             .chain(self.survey.columns.iter().filter(is_open).map(show))
             .collect()

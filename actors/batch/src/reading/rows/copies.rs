@@ -1,15 +1,15 @@
 //! Reads the rows of an audience, which are copies of contacts and of the rows of earlier batches.
 
-use zajil_actors::batch::UploadRow;
-use zajil_actors::directory::Contact;
+use zajil_actors_records::directory::Contact;
 use zajil_lists::RowContent;
 
 use super::{RowReader, cells};
+use crate::UploadRow;
 
 impl RowReader {
     /// Applies the filter to a contact before it becomes a row, for which [`Self::check_copy`] does
     /// the rest. `columns` are those of all contacts.
-    pub(crate) fn takes_contact(&mut self, contact: &Contact, columns: &[String]) -> bool {
+    pub fn takes_contact(&mut self, contact: &Contact, columns: &[String]) -> bool {
         if !std::mem::replace(&mut self.has_contacts, true) {
             let header = RowContent {
                 variables: Vec::from_iter(columns.iter().map(|name| (name.clone(), String::new()))),
@@ -28,7 +28,7 @@ impl RowReader {
 
     /// Checks a row of an audience, whose recipient is read already. Its consent may have been enough
     /// for a service message, but not be for marketing.
-    pub(crate) fn check_copy(&mut self, copy: &mut UploadRow) {
+    pub fn check_copy(&mut self, copy: &mut UploadRow) {
         let Ok(row) = &mut copy.row else { return };
         let mut content = RowContent {
             variables: std::mem::take(&mut row.variables),

@@ -1,17 +1,18 @@
 //! Groups the rows of a list into blocks, which are limited in rows and in bytes.
 
-use zajil_actors::batch::{BLOCK_BYTES, BLOCK_ROWS};
 use zajil_lists::Row;
 
+use crate::{BLOCK_BYTES, BLOCK_ROWS};
+
 #[derive(Debug, Default)]
-pub(crate) struct RowBlock {
+pub struct RowBlock {
     rows: Vec<Row>,
     bytes: usize,
 }
 
 impl RowBlock {
     /// Adds a row. If that fills the block, returns its rows and begins the next block.
-    pub(crate) fn push(&mut self, row: Row) -> Option<Vec<Row>> {
+    pub fn push(&mut self, row: Row) -> Option<Vec<Row>> {
         self.bytes += row.size_bytes();
         self.rows.push(row);
         let is_full = self.rows.len() == BLOCK_ROWS || self.bytes >= BLOCK_BYTES;
@@ -19,7 +20,7 @@ impl RowBlock {
     }
 
     /// Returns the rows of the last block, if it has any.
-    pub(crate) fn finish(self) -> Option<Vec<Row>> {
+    pub fn finish(self) -> Option<Vec<Row>> {
         Some(self.rows).filter(|rows| !rows.is_empty())
     }
 }

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
-use zajil_actors::opt_outs::SuppressionSet;
-use zajil_contract::validate::field;
+use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{
     CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending, quoted,
 };
-use zajil_model::address::Address;
+use zajil_model::address::{Address, written};
 use zajil_model::column::consent::{AskedColumns, Wanted};
 use zajil_model::column::{ConsentColumn, Filter};
 use zajil_model::phone::{Country, Phone};
@@ -21,12 +19,12 @@ use zajil_model::time::Timestamp;
 use super::columns::{Columns, note_name};
 use super::recipient;
 use super::tally::Tally;
-use crate::error::ApiError;
+use crate::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
 
 mod consent;
 mod copies;
 
-pub(super) use consent::ImportedConsent;
+pub use consent::ImportedConsent;
 
 /// Column for the text of a refused row that cannot be split into cells.
 const WHOLE_ROW: &str = "unreadable_row";
@@ -41,39 +39,39 @@ const MAX_FAULTY_CELLS: usize = 3;
 
 /// When a kept list was uploaded, and who has been erased since.
 #[derive(Debug)]
-pub(crate) struct ListOrigin {
-    pub(crate) at: Timestamp,
-    pub(crate) opt_outs: Arc<SuppressionSet>,
+pub struct ListOrigin {
+    pub at: Timestamp,
+    pub opt_outs: Arc<SuppressionSet>,
 }
 
 /// Reads the rows of one list.
 #[derive(Debug, Default)]
-pub(crate) struct RowReader {
+pub struct RowReader {
     /// For phone numbers without a calling code.
     country: Option<Country>,
     /// `None` in an import, which sends no messages.
     wording: Option<Wording>,
-    pub(crate) columns: Columns,
-    pub(crate) only: Filter,
+    pub columns: Columns,
+    pub only: Filter,
     /// Whether the columns of contacts have been adopted.
     has_contacts: bool,
     /// Only in an import of contacts.
-    pub(super) imported: Option<ImportedConsent>,
+    pub imported: Option<ImportedConsent>,
     /// A column that may name the countries of numbers which were read as those of `country`.
     ignored_countries: Option<String>,
     /// The first recipient whose digits are also a mobile number abroad, and that number.
     two_readings: Option<(Phone, Phone)>,
     /// Columns from which a calling code was taken.
-    pub(super) code_columns: Vec<String>,
-    pub(crate) tally: Tally,
+    pub code_columns: Vec<String>,
+    pub tally: Tally,
     /// `None` for a list that comes with its request.
-    pub(crate) origin: Option<ListOrigin>,
+    pub origin: Option<ListOrigin>,
     /// Number of rows in which a placeholder gets no text, by column.
-    pub(crate) empty_values: BTreeMap<String, u64>,
+    pub empty_values: BTreeMap<String, u64>,
 }
 
 impl RowReader {
-    pub(super) fn new(country: Option<Country>, only: Filter) -> Self {
+    pub fn new(country: Option<Country>, only: Filter) -> Self {
         Self {
             country,
             only,
@@ -81,7 +79,7 @@ impl RowReader {
         }
     }
 
-    pub(crate) fn for_batch(country: Option<Country>, text: &BatchText) -> Self {
+    pub fn for_batch(country: Option<Country>, text: &BatchText) -> Self {
         let (mut reader, wording) = (Self::new(country, text.filter()), Wording::parse(text));
         let variables = Vec::from_iter(text.variables.iter().map(|(name, _)| name.as_str()));
         reader.columns.unfilled = wording.defaults_without_column(&variables);
@@ -91,12 +89,12 @@ impl RowReader {
     }
 
     /// Takes over what the account's imports have asked about. Call it before the first row.
-    pub(crate) fn remember(&mut self, asked: AskedColumns) {
+    pub fn remember(&mut self, asked: AskedColumns) {
         self.columns.declared.clone_from(&asked);
         self.tally.survey.asked = asked;
     }
 
-    pub(crate) fn read(&mut self, row: Row) -> UploadRow {
+    pub fn read(&mut self, row: Row) -> UploadRow {
         let mut source = RowSource {
             line: Some(row.line),
             origin_at: self.origin.as_ref().map(|origin| origin.at),
@@ -127,7 +125,7 @@ impl RowReader {
     /// Fails if `only` names a column that none of the rows so far has. Call it before the first
     /// rows are stored: with a misspelt name, a condition on empty cells would take everybody.
     /// Also fails at a date that needs `date_order`.
-    pub(crate) fn check_only(&self) -> Result<(), Problem> {
+    pub fn check_only(&self) -> Result<(), Problem> {
         match self.only.missing_column().filter(|_| self.columns.has_rows) {
             Some(name) => {
                 let unknown = self
@@ -139,7 +137,7 @@ impl RowReader {
         }
     }
 
-    pub(crate) fn warnings(&self) -> impl Iterator<Item = Problem> {
+    pub fn warnings(&self) -> impl Iterator<Item = Problem> {
         let countries = self
             .ignored_countries
             .iter()
@@ -232,9 +230,9 @@ impl RowReader {
     /// People also opt out under addresses that a list of recipients may not have.
     fn address(&self, text: &str) -> Result<Address, Problem> {
         if !self.tally.wanted.is_opted_out() {
-            return field::read_address(text, self.country);
+            return written::read_address(text, self.country);
         }
-        field::read_chat(text, self.country).or_else(|error| {
+        written::read_chat(text, self.country).or_else(|error| {
             Address::parse(text)
                 .ok()
                 .filter(|_| self.columns.is_export)
@@ -278,7 +276,7 @@ impl RowReader {
     }
 
     /// Returns the columns of the last row, also if that was left out.
-    pub(crate) fn column_names(&self) -> Vec<String> {
+    pub fn column_names(&self) -> Vec<String> {
         self.columns.names().map(str::to_owned).collect()
     }
 
@@ -323,11 +321,11 @@ fn cells(content: RowContent) -> (Cells, Cells) {
     )
 }
 
-/// Returns the response to a list that cannot be read, or only in part.
-pub(crate) fn refused_list(error: &ListError) -> ApiError {
+/// Says why a list cannot be read, or only in part.
+pub fn list_problem(error: &ListError) -> Problem {
     match error {
-        ListError::NoMemory(problem) => problem.clone().into(),
-        _ => error.problem().into_sentence().into(),
+        ListError::NoMemory(problem) => problem.clone(),
+        _ => error.problem().into_sentence(),
     }
 }
 
@@ -344,9 +342,7 @@ mod tests {
     fn lack_of_memory_is_no_fault_of_the_list() {
         let busy = zajil_model::problem::too_many_large_bodies();
 
-        let refused = refused_list(&ListError::NoMemory(busy.clone()));
-
-        assert!(matches!(refused, ApiError::Refused(problem) if problem == busy));
+        assert_eq!(list_problem(&ListError::NoMemory(busy.clone())), busy);
     }
 
     fn rows(list: &str) -> Vec<Result<NewRow, RowErrors>> {

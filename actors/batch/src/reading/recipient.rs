@@ -6,7 +6,7 @@ use zajil_model::problem::{self, Problem};
 
 /// A cell that has a calling code, or may have one.
 #[derive(Debug)]
-pub(crate) struct CodeCell<'r> {
+pub(super) struct CodeCell<'r> {
     pub(super) column: &'r str,
     pub(super) is_certain: bool,
     pub(super) text: &'r str,

@@ -60,6 +60,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(retry::retry_batch)
         .serve(retry::preview_batch_retry)
         .serve(replace::replace_batch)
+        .serve(replace::renew_batch)
         .serve(test_send::test_batch)
         .serve(update::update_batch)
         .serve(upload::upload_recipients)
@@ -114,6 +115,11 @@ async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
     let id = find_record(call, call.id).await?.id;
     let view = call.batches().get(call.account, id).await?;
     call.warn(template::stop_warnings(call, &view.record).await);
+    call.warn(
+        view.copy_report
+            .iter()
+            .flat_map(|report| report.warnings.clone()),
+    );
     if call.query.with_attempts == Some(true) {
         return Box::pin(results::show_with_attempts(call, view)).await;
     }

@@ -45,7 +45,7 @@ mod idempotency;
 mod replay;
 mod reply;
 
-pub(crate) use idempotency::IdempotencyCheck;
+pub(crate) use idempotency::{Creation, IdempotencyCheck};
 pub(crate) use reply::{IntoReply, Json, Reply};
 
 /// A request to the route `R`. `C` is who has made it: a [`Caller`], or a

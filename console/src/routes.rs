@@ -74,6 +74,7 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/campaigns/{id}/unschedule" campaigns::unschedule;
     SENDER POST "/campaigns/{id}/pause" campaigns::pause;
     SENDER POST "/campaigns/{id}/resume" campaigns::resume;
+    SENDER POST "/campaigns/{id}/renew" campaigns::renew;
     SENDER POST "/campaigns/{id}/accept-template" campaigns::accept_template;
     SENDER POST "/campaigns/{id}/cancel" campaigns::cancel;
     SENDER GET  "/campaigns/{id}/retry" campaigns::retry::form;

@@ -27,6 +27,7 @@ mod forecast;
 pub mod freshness;
 pub mod hours;
 pub mod languages;
+pub mod order;
 mod prominence;
 pub mod rate;
 mod restored;
@@ -184,6 +185,10 @@ pub struct Batch {
     /// Whether the last check has paused the batch. The next one skips the rows instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_paused_by_check: bool,
+    /// Set from the start until a check of the audience lets the first row leave. Stored from format
+    /// 7 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_first_check: bool,
     /// Only in a draft.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_start: Option<CountedStart>,
@@ -204,6 +209,7 @@ impl Batch {
             doubt: None,
             checked_at: None,
             was_paused_by_check: false,
+            awaits_first_check: false,
             counted_start: None,
         }
     }
@@ -255,7 +261,7 @@ impl Batch {
         match self.state {
             BatchState::Draft => {
                 self.enter(BatchState::Running);
-                self.started_at = Some(now);
+                (self.started_at, self.awaits_first_check) = (Some(now), true);
                 Ok(CommandEffect::Changed)
             }
             BatchState::Running => Ok(CommandEffect::Unchanged),

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 mod catalogue;
 pub mod earlier;
 mod error_code;
+mod stored;
 #[cfg(test)]
 mod tests;
 
@@ -37,7 +38,8 @@ pub const INSTANCE_PLACEHOLDER: &str = "NAME";
 ///
 /// A problem without values or a field needs no allocation, so `ok_or(problem::required())` costs
 /// nothing if the value is present.
-#[derive(Clone, derive_more::Debug)]
+#[derive(Clone, derive_more::Debug, Serialize, Deserialize)]
+#[serde(from = "stored::Stored", into = "stored::Stored")]
 #[debug("{} at {}: {self}", self.code(), self.field().unwrap_or("-"))]
 pub struct Problem(Content);
 

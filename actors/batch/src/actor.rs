@@ -23,6 +23,7 @@ use zajil_storage::{StoreError, Totals, WriteResult};
 
 use super::check::RunningCheck;
 use super::job::BatchJob;
+use super::order::task::OrderTask;
 use super::outlook::Outlooks;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
@@ -82,6 +83,7 @@ pub(super) struct BatchActorState {
     reports: BatchReports,
     watch: BatchWatch,
     check: Option<RunningCheck>,
+    order: Option<OrderTask>,
     reviews: ReviewTimes,
     /// Why the batch must pause, as soon as the running job has ended.
     must_pause: Option<PauseCause>,
@@ -100,7 +102,8 @@ impl Actor for BatchActor {
         let state = self.shared.record().life.state;
         // The previous actor may have stored an update without notifying the instances.
         let must_notify = !matches!(state, BatchState::Draft | BatchState::Finished);
-        let now = self.ports.clock.mono();
+        let (now, mut order) = (self.ports.clock.mono(), None);
+        self.follow_order(&mut order);
         Ok(BatchActorState {
             stored,
             busy: false,
@@ -110,6 +113,7 @@ impl Actor for BatchActor {
             reports: BatchReports::new(now),
             watch: BatchWatch::new(state),
             check: None,
+            order,
             reviews: ReviewTimes::default(),
             must_pause: None,
         })
@@ -151,6 +155,7 @@ impl Actor for BatchActor {
     ) -> Result<(), ActorProcessingErr> {
         state.check = None;
         self.shared.close().await;
+        state.order = None;
         Ok(())
     }
 }
@@ -196,11 +201,17 @@ impl BatchActor {
         let (now, was) = (self.ports.clock.now(), record.life.state);
         let progress = *self.shared.progress.lock();
         record.check_job(job)?;
+        if let BatchJob::Command(command, after, ..) = job
+            && let Some(effect) = record.command_during_copy(*command, *after, now)
+        {
+            return effect;
+        }
         record.check_job_of_replacement(job)?;
         let effect = match job {
             BatchJob::Restore(step, _) => step.apply(record, now),
             BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
             BatchJob::ReleaseGroup(group, _) => record.release_group(*group)?,
+            BatchJob::Order(step, _) => step.apply(record, progress, now)?,
             BatchJob::Template(review, _) => review.apply(record, progress, now)?,
             BatchJob::Checked(checked) => record.on_checked(*checked, now)?,
             BatchJob::CheckAgain(seen) => record.life.check_again(*seen),
@@ -211,13 +222,16 @@ impl BatchActor {
                 record.withdraw_start(now)
             }
             BatchJob::Command(command, after, ..) => {
-                if *command == BatchCommand::Seal && record.copying.is_some() {
+                let is_copying = record.copying.is_some() || record.order.is_some();
+                if *command == BatchCommand::Seal && is_copying {
                     record.check_complete()?;
                 }
                 let resumes = *command == BatchCommand::Resume && was == BatchState::Paused;
                 if let Some(why) = record.why_template_stops().filter(|_| resumes) {
                     return Err(why.into());
                 }
+                // Whoever resumes the batch in spite of its old values wants them to be sent.
+                record.life.awaits_first_check &= !(resumes && record.is_paused_by_values());
                 record.life.command_after(*after, *command, now)?
             }
             BatchJob::Change(change, _) => change.apply(record, now)?,
@@ -232,6 +246,8 @@ impl BatchActor {
         record.check_groups_after(job, was)?;
         if record.life.state != BatchState::Paused {
             record.pause_cause = None;
+            // The rows of a batch that is not checked leave at once.
+            record.life.awaits_first_check &= record.is_checked();
         }
         Ok(effect)
     }
@@ -297,6 +313,7 @@ impl BatchActor {
                 state.stored = bytes;
                 *self.shared.record.write() = Arc::new(record);
                 self.follow_check(myself, &mut state.check);
+                self.follow_order(&mut state.order);
                 self.notify(myself, state, job);
             }
             Ok(WriteResult::Conflict {
@@ -401,6 +418,7 @@ impl BatchActor {
             return;
         }
         self.follow_check(myself, &mut state.check);
+        self.follow_order(&mut state.order);
         let record = self.shared.record();
         let (now, mono) = (self.ports.clock.now(), self.ports.clock.mono());
         let life = &record.life;
@@ -423,7 +441,7 @@ impl BatchActor {
         } else if life.state == BatchState::Draft {
             if record.start_at.is_some_and(|at| at <= now) {
                 self.begin(myself, state, BatchJob::Start, 0);
-            } else if record.start_at.is_none() && self.is_idle(mono) {
+            } else if record.start_at.is_none() && state.order.is_none() && self.is_idle(mono) {
                 myself.stop(None);
             }
         } else if !life.state.is_ended() {

@@ -6,13 +6,15 @@ use std::{slice, vec};
 use rustc_hash::FxHashMap;
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
-use zajil_model::id::{AccountId, BatchId};
+use zajil_model::batch::order::Bookmark;
+use zajil_model::id::{AccountId, BatchId, ContactId};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
 use super::attempts::{inherits_definition, is_attempt};
+use super::list_order::Cursor;
 use super::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
     ListOrder, NewRow, RowSource, UploadRow, store,
@@ -37,6 +39,10 @@ pub struct AudienceReader<'a> {
     /// The batch that takes the rows.
     target: Option<Box<BatchRecord>>,
     rows: u64,
+    /// The number of the present source, as a [`Bookmark`] counts.
+    source_number: usize,
+    /// Where the next source goes on, if an earlier attempt has read a part of it.
+    position: Option<u64>,
     pub gaps: Gaps,
 }
 
@@ -64,6 +70,7 @@ enum Source<'a> {
 struct BatchSource<'a> {
     wanted: &'a EarlierRows,
     messages: ListOrder,
+    cursor: Cursor,
     cells: Option<CellReader>,
     /// Rows that are read, each with the message that counts for it.
     ahead: VecDeque<(MessageRecord, MessageRecord)>,
@@ -97,6 +104,8 @@ impl Batches {
             is_check: false,
             target: None,
             rows: 0,
+            source_number: 0,
+            position: None,
             gaps: Gaps::default(),
         }
     }
@@ -144,8 +153,41 @@ impl<'a> AudienceReader<'a> {
     }
 
     /// Lets the rows that a replacement keeps come before those of the audience.
-    pub fn begin_with(&mut self, kept: Box<KeptRows>) {
+    pub(super) fn begin_with(&mut self, kept: Box<KeptRows>) {
         self.source = Some(Source::Kept(kept));
+    }
+
+    /// Skips the rows up to a bookmark. Call it before the first block.
+    pub(super) fn continue_at(&mut self, bookmark: Bookmark) {
+        self.rows = bookmark.rows;
+        let Some(finished) = bookmark.source.checked_sub(1) else {
+            if let Some(Source::Kept(kept)) = &mut self.source {
+                kept.cursor.from = bookmark.position;
+            }
+            return;
+        };
+        for _ in 0..finished {
+            if self.unread_batches.next().is_none() {
+                self.unread_groups.next();
+            }
+        }
+        (self.source, self.source_number) = (None, finished);
+        self.position = Some(bookmark.position);
+    }
+
+    /// Returns the place behind the last block.
+    pub(super) fn bookmark(&self) -> Bookmark {
+        Bookmark {
+            copy: 0,
+            source: self.source_number,
+            position: match &self.source {
+                Some(Source::Batch(batch)) => batch.cursor.next,
+                Some(Source::Group(group)) => group.last_read,
+                Some(Source::Kept(kept)) => kept.cursor.next,
+                None => 0,
+            },
+            rows: self.rows,
+        }
     }
 
     pub const fn rows(&self) -> u64 {
@@ -170,7 +212,8 @@ impl<'a> AudienceReader<'a> {
     }
 
     async fn next_source(&mut self) -> Result<Option<Source<'a>>, BatchError> {
-        let (batches, account) = (self.batches, self.account);
+        let (batches, account, position) = (self.batches, self.account, self.position.take());
+        self.source_number += 1;
         if let Some(wanted) = self.unread_batches.next() {
             let record = batches.current_record(account, wanted.batch).await?;
             let progress = store::PROGRESS
@@ -206,6 +249,7 @@ impl<'a> AudienceReader<'a> {
             return Ok(Some(Source::Batch(Box::new(BatchSource {
                 wanted,
                 messages: batches.in_list_order(&record),
+                cursor: Cursor { from: position.unwrap_or(0), next: 0 },
                 cells: (!self.is_exclusion).then_some(cells),
                 ahead: VecDeque::new(),
                 campaign,
@@ -226,7 +270,7 @@ impl<'a> AudienceReader<'a> {
             .0
             .ports
             .directory
-            .scan_contacts(account, group, None)
+            .scan_contacts(account, group, position.and_then(ContactId::new))
             .await?;
         let mut header = ContactHeader::default();
         if !self.is_exclusion {
@@ -254,6 +298,9 @@ impl BatchSource<'_> {
                     .extend((deleted > 0).then_some((batch, deleted)));
                 break;
             };
+            if !self.cursor.pass(&record) {
+                continue;
+            }
             // If the no had come first in the list, this message would not exist.
             if record.state.failure == Some(Failure::of(Reason::NoConsent)) {
                 continue;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::order::Start;
 use zajil_model::batch::{BatchRules, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::check_due;
@@ -124,6 +125,10 @@ impl ChangeBatch {
             // A start that is being counted, or was refused, was meant for the former settings.
             record.life.counted_start = None;
             record.set_refused_start(None);
+        }
+        if let Some(order) = record.order.as_mut().filter(|_| new.start_at != record.start_at) {
+            // Above all, a draft that has lost its start time must not start at once.
+            order.start = Start::Separate;
         }
         record.has_zones |= new.rules.needs_zones();
         (record.name, record.start_at, record.deadline) = (new.name, new.start_at, new.deadline);

@@ -9,7 +9,7 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
-use zajil_storage::WriteResult;
+use zajil_storage::{RowWrite, WriteResult};
 use zajil_tasks::boxed;
 
 use super::record::{BatchRecord, Progress, Sender};
@@ -21,7 +21,7 @@ const MAX_NAME: usize = 255;
 /// Maximum number of variables that a batch sets for all its rows.
 const MAX_VARIABLES: usize = 100;
 
-pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
+fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
     if new.name.trim().is_empty() {
         return Err(problem::required().in_field("name").into());
     }
@@ -74,7 +74,7 @@ impl NewBatch {
             .unwrap_or(DEFAULT_ROW_TTL_SECONDS)
     }
 
-    pub(super) fn into_record(
+    fn into_record(
         self,
         id: BatchId,
         account: AccountId,
@@ -104,6 +104,9 @@ impl NewBatch {
             pause_cause: None,
             retry_of: None,
             copying: None,
+            copies: 0,
+            order: None,
+            copy_failure: None,
             audience: Audience::default(),
             replacement: None,
             exclude: self.exclude,
@@ -119,11 +122,20 @@ impl Batches {
     /// `Field` if a field is invalid.
     #[boxed]
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
-        let now = self.0.ports.clock.now();
-        check(&new, now)?;
-        let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
+        self.create_as(account, None, new).await
+    }
+
+    /// Like [`Self::create`]. Without an `id`, the batch gets a new one.
+    #[boxed]
+    pub async fn create_as(
+        &self,
+        account: AccountId,
+        id: Option<BatchId>,
+        new: NewBatch,
+    ) -> Result<BatchView, BatchError> {
+        let record = self.new_record(account, id, new).await?;
         let id = record.id;
-        self.store_new(&record).await?;
+        self.store_new(&record, Vec::new()).await?;
         let mono = self.0.ports.clock.mono();
         let draft = BatchShared::new(Arc::new(record), Progress::default(), mono);
         match self.find(account, id).await {
@@ -134,9 +146,36 @@ impl Batches {
         }
     }
 
-    pub(super) async fn store_new(&self, record: &BatchRecord) -> Result<(), BatchError> {
-        if self.store().write(store::new_rows(record)).await? != WriteResult::Applied {
-            return Err(problem::id_taken().into());
+    /// Returns the id for a batch that is about to be created.
+    pub async fn new_id(&self, reserved: Option<BatchId>) -> Result<BatchId, BatchError> {
+        match reserved {
+            Some(id) => Ok(id),
+            None => Ok(self.0.ports.ids.allocate().await?),
+        }
+    }
+
+    pub(super) async fn new_record(
+        &self,
+        account: AccountId,
+        id: Option<BatchId>,
+        new: NewBatch,
+    ) -> Result<BatchRecord, BatchError> {
+        let now = self.0.ports.clock.now();
+        check(&new, now)?;
+        Ok(new.into_record(self.new_id(id).await?, account, now))
+    }
+
+    /// Stores the batch and the rows in `along` together, or nothing.
+    pub(super) async fn store_new(
+        &self,
+        record: &BatchRecord,
+        along: Vec<RowWrite>,
+    ) -> Result<(), BatchError> {
+        let mut rows = store::new_rows(record);
+        rows.extend(along);
+        match self.store().write(rows).await? {
+            WriteResult::Applied => {}
+            WriteResult::Conflict { .. } => return Err(BatchError::Outdated),
         }
         notify::upload_file(&self.0.ports, record);
         Box::pin(self.link_by_exclusion(record)).await

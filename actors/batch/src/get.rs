@@ -72,6 +72,8 @@ impl Batches {
         let relatives = self.relatives(&record).await?;
         // A retry is linked to its ancestors only when its rows are copied.
         let retried = record.retry_of.map(|retry| retry.batch);
+        let copy_report = self.recent_report(shared).await?;
+        let copy_error = shared.order.lock().error.clone();
         let progress = *shared.progress.lock();
         let (counts, by_instance) = (totals.all, totals.by_instance);
         Ok(BatchView {
@@ -81,6 +83,8 @@ impl Batches {
             by_instance,
             skipped: totals.skipped,
             check,
+            copy_error,
+            copy_report,
             rate,
             eta: forecast.map(|forecast| forecast.ends_at),
             expiring: forecast.map_or(0, |forecast| forecast.expiring),

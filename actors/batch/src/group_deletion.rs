@@ -2,6 +2,7 @@
 //! the group. Such a draft cannot start until it gets another audience or exclusion.
 
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::order::Start;
 use zajil_model::batch::{BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
@@ -107,6 +108,7 @@ impl BatchRecord {
         self.life.state == BatchState::Draft
             && self.start_at.is_none()
             && !self.life.is_counting()
+            && self.open_order().is_none_or(|order| order.start == Start::Separate)
             && (self.replaces().is_none() || !self.deleted_groups.is_empty())
     }
 }

@@ -1,5 +1,5 @@
-//! Marks a batch while the rows of a retry or of an audience are copied into it. If the copy is
-//! interrupted, the mark stays, so that the batch is not taken for a whole one.
+//! Marks a batch while the rows of its [order](super::order) are copied into it, so that no node
+//! takes it for a whole one.
 //!
 //! With the mark, the batch also stores the sources of the audience, against which it later
 //! [checks](super::check) its rows.
@@ -15,7 +15,7 @@ use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
-use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
+use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, notify};
 
 impl Batches {
     /// Marks a batch as incomplete before an audience is copied into it.
@@ -48,7 +48,7 @@ impl Batches {
     /// Removes the mark of a copy that has added no row, and forgets its sources. `record` is the
     /// batch as it was before the copy.
     #[boxed]
-    pub async fn undo_copy(
+    pub(super) async fn undo_copy(
         &self,
         record: &BatchRecord,
         audience: &Audience,
@@ -61,22 +61,6 @@ impl Batches {
 
     async fn mark_copy(&self, request: MarkCopy) -> Result<BatchView, BatchError> {
         Ok(Box::pin(self.ask_owner(request.id, request)).await?.view)
-    }
-}
-
-impl BatchRecord {
-    pub const fn is_incomplete(&self) -> bool {
-        self.life.takes_rows() && (self.copying.is_some() || self.retry_of.is_some())
-    }
-
-    pub(super) fn check_complete(&self) -> Result<(), BatchError> {
-        let problem = match (self.retry_of, self.duplicates) {
-            _ if !self.is_incomplete() => return Ok(()),
-            (Some(retry), _) => problem::retry_incomplete(retry.batch),
-            (None, Duplicates::Skip) => problem::audience_incomplete(),
-            (None, Duplicates::Keep) => problem::copy_incomplete(),
-        };
-        Err(problem.into())
     }
 }
 
@@ -145,8 +129,11 @@ impl MarkCopy {
                 return Err(BatchError::Outdated);
             }
             (false, false) => {
-                record.check_complete()?;
+                if record.has_partial_copy() {
+                    return Err(record.why_incomplete().into());
+                }
                 record.copying = Some(self.audience.clone());
+                record.copies += 1;
                 // This ends a check that runs, which would not know the sources of the new rows.
                 record.life.revision += 1;
             }

@@ -10,6 +10,7 @@ use zajil_model::time::Timestamp;
 use super::BatchError;
 use super::change::ChangeBatch;
 use super::incomplete::MarkCopy;
+use super::order::steps::OrderStep;
 use super::replace::ReplaceStep;
 use super::restore::RestoreStep;
 use super::review::TemplateReview;
@@ -22,6 +23,7 @@ pub(super) enum BatchJob {
     Command(BatchCommand, u64, Option<u64>, BatchReply),
     Change(Box<ChangeBatch>, BatchReply),
     MarkCopy(Box<MarkCopy>, BatchReply),
+    Order(OrderStep, BatchReply),
     Restore(RestoreStep, BatchReply),
     Replace(ReplaceStep, BatchReply),
     /// This group of contacts is about to be deleted.
@@ -52,6 +54,7 @@ impl BatchJob {
                 | Self::Replace(_, reply)
                 | Self::ReleaseGroup(_, reply)
                 | Self::Change(_, reply)
+                | Self::Order(_, reply)
                 | Self::Restore(_, reply)
                 | Self::Template(_, Some(reply))
                 | Self::MarkCopy(_, reply),
@@ -64,9 +67,10 @@ impl BatchJob {
 
     /// Whether the instances must be notified.
     pub(super) const fn notifies_instances(&self) -> bool {
-        !matches!(
-            self,
-            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..)
-        )
+        match self {
+            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..) => false,
+            Self::Order(step, _) => step.notifies_instances(),
+            _ => true,
+        }
     }
 }

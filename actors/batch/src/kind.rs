@@ -63,11 +63,13 @@ impl LoadedBatch {
     }
 
     /// Whether the batch needs an actor even without a request: it was started, has a start time,
-    /// or has reached its maximum age.
+    /// has rows to copy, or has reached its maximum age.
     fn has_work(&self, now: Timestamp) -> bool {
         let life = &self.record.life;
         life.state != BatchState::Draft
             || life.is_counting()
+            || self.record.order.is_some()
+            || self.record.lacks_order()
             || self.record.lacks_review()
             || self.record.start_at.is_some()
             || life.times_out_at() <= now

@@ -24,7 +24,10 @@ use zajil_tasks::boxed;
 use actor::BatchMsg;
 use check::MAX_CONCURRENT_CHECKS;
 use kind::{BatchKind, LoadedBatch};
+use order::list::MAX_CONCURRENT_LISTS;
+use order::wait::OrderStatus;
 use rate::RateMeter;
+use replace::KeptRows;
 use upload::UploadCache;
 
 mod actor;
@@ -53,6 +56,8 @@ mod left_out;
 mod list_order;
 mod listing;
 mod notify;
+pub mod order;
+mod outdated;
 mod outlook;
 pub mod part_append;
 mod people;
@@ -97,13 +102,16 @@ pub use declined::{DeclinedRow, DeclinedRows};
 pub use figures::BatchFigures;
 pub use left_out::{LeftOut, LeftOutRow};
 pub use list_order::ListOrder;
+pub use order::request::{CampaignRequest, PlannedBatch, Recipients};
+pub use order::rows::AudienceRows;
+pub use order::{NodeOrderPorts, OrderPorts};
 pub use preview::{BatchPreview, LanguageRows, SAMPLED_PEOPLE};
 pub use provenance::Provenance;
 pub use reader::BatchReader;
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use refusal_counts::RefusalCounts;
 pub use remote_upload::Upload;
-pub use replace::{KeptRows, Replacement, Revision};
+pub use replace::{KeptPeople, Replacement, Revision};
 pub use reports::BatchEvents;
 pub use reports::BatchReporter;
 pub use restore::batches_with_groups;
@@ -119,7 +127,7 @@ pub use shown_columns::ShownColumns;
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
-pub use upload::{BLOCK_BYTES, BLOCK_ROWS, UploadProgress};
+pub use upload::{BLOCK_BYTES, BLOCK_ROWS, UploadProgress, UploadReport};
 pub use wording::Wording;
 pub use zones::ZoneRows;
 
@@ -139,6 +147,7 @@ struct BatchesInner {
     open: OwnedActors<BatchKind>,
     uploads: Arc<Semaphore>,
     checks: Semaphore,
+    lists: Semaphore,
     parts: part_append::PartLocks,
     /// Set once the [mark](attempts::earlier::CONVERTED) has been read.
     has_converted_attempts: AtomicBool,
@@ -165,6 +174,7 @@ struct BatchShared {
     rate: Mutex<RateMeter>,
     /// Of the check of the audience that runs, or that ran last.
     check: Mutex<CheckProgress>,
+    order: Mutex<OrderStatus>,
     /// Locked by the running upload.
     upload: Arc<tokio::sync::Mutex<UploadCache>>,
     /// Locked while a block (up to 1,000 rows, stored as a whole) is added, so that a change of
@@ -187,6 +197,7 @@ impl BatchShared {
             results: Mutex::default(),
             rate: Mutex::default(),
             check: Mutex::default(),
+            order: Mutex::default(),
             upload: Arc::default(),
             block: Arc::default(),
             used_at: AtomicU64::new(now.as_nanos()),
@@ -219,6 +230,7 @@ impl Batches {
             ports,
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),
+            lists: Semaphore::new(MAX_CONCURRENT_LISTS),
             parts: part_append::PartLocks::default(),
             has_converted_attempts: AtomicBool::new(false),
             retried_totals: attempts::retried::TotalsCache::default(),

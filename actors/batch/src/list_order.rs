@@ -28,6 +28,15 @@ pub struct ListOrder {
     pub(super) found: u64,
 }
 
+/// Tells the rows of a batch that a copy has read before from those that it has not.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Cursor {
+    /// The rows below this number were read by an earlier attempt.
+    pub(super) from: u64,
+    /// The number behind the last row that was read.
+    pub(super) next: u64,
+}
+
 #[derive(Debug)]
 struct Part {
     instance: InstanceId,
@@ -89,6 +98,15 @@ impl ListOrder {
         let parts = self.parts.iter_mut().filter(|part| !part.ahead.is_empty());
         let first = parts.min_by_key(|part| row_of(&part.ahead[0]));
         Ok(first.and_then(|part| part.ahead.pop_front()))
+    }
+}
+
+impl Cursor {
+    /// Moves past the next row of the list, and returns whether it is new.
+    pub(super) fn pass(&mut self, record: &MessageRecord) -> bool {
+        let row = row_of(record).map_or(self.next, u64::from);
+        self.next = row + 1;
+        row >= self.from
     }
 }
 

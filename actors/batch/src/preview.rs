@@ -19,7 +19,6 @@ use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 
-use super::create::check;
 use super::forecast::Prospects;
 use super::people::{Person, PersonSet, TakenRows};
 use super::record::{BatchRecord, Progress, RefusedRow};
@@ -93,10 +92,18 @@ impl Batches {
         new: NewBatch,
         caps: &MarketingCaps,
     ) -> Result<BatchPreview, BatchError> {
-        let ports = &self.0.ports;
-        let now = ports.clock.now();
-        check(&new, now)?;
-        let record = new.into_record(ports.ids.allocate().await?, account, now);
+        let record = self.new_record(account, None, new).await?;
+        self.preview_record(record, caps).await
+    }
+
+    /// Like [`Self::preview`], for a batch that is [planned](Self::plan).
+    #[boxed]
+    pub async fn preview_record(
+        &self,
+        record: BatchRecord,
+        caps: &MarketingCaps,
+    ) -> Result<BatchPreview, BatchError> {
+        let (ports, account) = (&self.0.ports, record.account);
         let senders = record.senders.iter();
         Ok(BatchPreview {
             wording: Wording::parse(&record.text),
@@ -202,7 +209,7 @@ impl BatchPreview {
             watch: &self.watch,
         };
         if self.progress.accepted == 0 {
-            converter.check_columns(&rows)?;
+            self.record.check_columns(&rows)?;
         }
         let from = self.progress.rows_received;
         let declined = DeclinedRow::among(from, &rows);

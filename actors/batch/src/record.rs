@@ -10,7 +10,9 @@ use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::cohort::UsedLanguages;
 use zajil_model::batch::languages::Languages;
+use zajil_model::batch::order::{Bookmark, Order};
 use zajil_model::batch::retry::RetryOf;
+use zajil_model::problem::Problem;
 use zajil_model::batch::review::Review;
 use zajil_model::batch::{Batch, BatchRules, BatchState, DeletedGroups};
 use zajil_model::channel_template::ChannelTemplate;
@@ -222,6 +224,16 @@ pub struct BatchRecord {
     /// on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copying: Option<Audience>,
+    /// Number of audiences that were added after its creation. This and the next two fields are
+    /// stored from format 7 on.
+    #[serde(default)]
+    pub copies: u32,
+    /// What the batch still has to do to get its rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order: Option<Box<Order>>,
+    /// Why its last order could not be carried out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_failure: Option<Problem>,
 }
 
 impl BatchRecord {
@@ -315,6 +327,9 @@ pub struct Progress {
     /// In a retry: the last message of the other batch that was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied: Option<MessageId>,
+    /// How far the last copy has read its sources. Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bookmark: Option<Bookmark>,
     #[serde(default, skip_serializing_if = "UsedLanguages::is_empty")]
     pub languages: UsedLanguages,
 }

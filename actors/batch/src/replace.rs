@@ -1,22 +1,20 @@
 //! Gives a draft another text, audience or exclusion, by replacing it with a new batch.
 //!
-//! A row is a message in the log, with its text filled in, so it cannot change. A replacement takes
-//! three steps, and at no moment can both batches send:
+//! A row is a message in the log, with its text filled in, so it cannot change. The new batch has an
+//! [order](super::order) with three steps, and at no moment can both batches send:
 //!
-//! 1. The new batch is created and filled. It is marked as unfinished, so it cannot be started.
+//! 1. The new batch is filled. It is marked as unfinished, so it cannot be started.
 //! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile. Its
-//!    rows are discarded, so they appear in no event, total or list.
-//! 3. The new batch gets the start time of the old one. If the old batch was sealed (closed to
-//!    further rows), the new one is sealed too.
-//!
-//! An interruption before the second step leaves the old batch as it was. If the interruption comes
-//! later, the next request that changes the old batch carries out the missing third step.
+//!    rows are discarded, so they appear in no event, total or list. If it stays, the new batch is
+//!    cancelled instead.
+//! 3. The new batch takes over, with its start time.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
+use zajil_model::batch::order::{Kept, Order, Predecessor, Source, Start};
 use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect, DeletedGroups};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
@@ -25,11 +23,11 @@ use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
-use super::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Batches, Progress};
+use super::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Batches, PlannedBatch, Progress, store};
 
 mod kept_rows;
 
-pub use kept_rows::KeptRows;
+pub(super) use kept_rows::KeptRows;
 
 /// Why another batch stands for this one. Stored from format 5 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +45,19 @@ pub struct Revision {
     pub audience: Audience,
     pub exclude: Audience,
     pub deleted_groups: DeletedGroups,
+    pub people: KeptPeople,
+    /// Whether the new batch starts if the old one is paused at its start.
+    pub resumes: bool,
+}
+
+/// Which rows of the old batch a replacement keeps. Rows of earlier batches are always read again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeptPeople {
+    /// Nobody who has joined a group since is added.
+    All,
+    /// The groups are read again, for those who now belong.
+    OfLists,
+    Nobody,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -64,72 +75,86 @@ pub(crate) enum ReplaceStep {
 }
 
 impl Batches {
-    /// Returns the draft that a change of this batch replaces. That is the batch itself, unless an
-    /// earlier change was interrupted before its last step.
+    /// Returns a batch that is about to be replaced.
     ///
     /// # Errors
     /// `NotPossible` if the batch cannot be replaced.
     #[boxed]
     pub async fn replaceable(&self, record: &BatchRecord) -> Result<BatchView, BatchError> {
-        let view = if let Some(Replacement::By(new)) = record.replacement
-            && self.record(record.account, new).await?.replacement
-                == Some(Replacement::Unfinished(record.id))
-        {
-            self.take_over(record, new).await?.view
-        } else {
-            self.get(record.account, record.id).await?
-        };
+        let view = self.get(record.account, record.id).await?;
         view.record.check_replaceable()?;
         Ok(view)
     }
 
-    /// Creates the replacement of a draft, without rows.
+    /// Plans a batch that differs from a draft only by the revision. Without an `id`, it gets a new
+    /// one.
     #[boxed]
-    pub async fn begin_replacement(
+    pub async fn plan_replacement(
         &self,
-        old: &BatchRecord,
+        view: &BatchView,
+        id: Option<BatchId>,
         revision: Revision,
-    ) -> Result<BatchRecord, BatchError> {
+    ) -> Result<PlannedBatch, BatchError> {
+        let (old, people) = (&*view.record, revision.people);
+        let kept = (people != KeptPeople::Nobody).then_some(Kept {
+            batch: old.id,
+            with_groups: people == KeptPeople::All,
+        });
+        let to_read = match people {
+            KeptPeople::All => revision.audience.only_batches(),
+            KeptPeople::OfLists | KeptPeople::Nobody => revision.audience.clone(),
+        };
+        let is_draft = old.life.state == BatchState::Draft;
         let mut record = BatchRecord {
-            id: self.0.ports.ids.allocate().await?,
-            earlier_draft: (revision.audience == old.audience).then_some(old.id),
+            id: self.new_id(id).await?,
             text: revision.text,
             audience: revision.audience,
             exclude: revision.exclude,
             deleted_groups: revision.deleted_groups,
             inherited: Inherited::default(),
-            start_at: None,
+            start_at: old.start_at.filter(|_| is_draft),
             // The file of the batch is kept for a time that counts from the first creation.
             life: Batch::draft(old.life.created_at),
             is_spread: true,
-            replacement: Some(Replacement::Unfinished(old.id)),
+            pause_cause: None,
+            copies: 0,
+            copy_failure: None,
             ..old.clone()
         };
         record.set_refused_start(None);
-        self.store_new(&record).await?;
-        Ok(record)
+        let order = Order {
+            source: Source::Audience(kept, to_read),
+            seals: old.life.sealed,
+            start: if revision.resumes && !is_draft { Start::Wanted } else { Start::Separate },
+            replaces: Some(record.prepare_to_replace(view, false)),
+        };
+        Ok(PlannedBatch { record, order })
     }
 
-    /// Cancels the old draft, and lets its replacement take over.
+    /// Cancels the old draft in favour of a batch that has all its rows.
     ///
     /// # Errors
-    /// `Outdated` or `NotPossible` if the old batch has begun or changed, and stays.
+    /// `NotPossible` if the old batch stays: it has begun or changed, or nobody would be left.
     #[boxed]
-    pub async fn end_replacement(
-        &self,
-        old: &BatchView,
-        new: BatchId,
-    ) -> Result<BatchUpdate, BatchError> {
-        let (account, id) = (old.record.account, old.record.id);
+    pub(super) async fn displace(&self, new: &BatchRecord, old: Predecessor) -> Result<(), BatchError> {
+        let mut people = [0; 2];
+        for (count, id) in people.iter_mut().zip([old.batch, new.id]) {
+            let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
+            *count = progress.unwrap_or_default().without_withdrawn().accepted;
+        }
+        if let [1.., 0] = people {
+            return Err(problem::nobody_left().into());
+        }
         let step = ReplaceStep::GiveWay {
-            to: new,
-            commands: old.record.life.commands,
-            rows_received: old.progress.rows_received,
+            to: new.id,
+            commands: old.commands,
+            rows_received: old.rows_received,
         };
-        let replaced = self
-            .ask_owner(id, ReplaceBatch { account, id, step })
-            .await?;
-        self.take_over(&replaced.view.record, new).await
+        let (account, id) = (new.account, old.batch);
+        match self.ask_owner(id, ReplaceBatch { account, id, step }).await {
+            Err(BatchError::Outdated) => Err(problem::batch_outdated().into()),
+            replaced => replaced.map(drop),
+        }
     }
 
     /// Returns a batch, or the one that has taken its place. So an audience that names a draft
@@ -146,13 +171,16 @@ impl Batches {
         Ok(record)
     }
 
-    async fn take_over(&self, old: &BatchRecord, id: BatchId) -> Result<BatchUpdate, BatchError> {
-        let step = ReplaceStep::TakeOver {
-            start_at: old.start_at,
-            sealed: old.life.sealed,
-        };
-        let account = old.account;
-        self.ask_owner(id, ReplaceBatch { account, id, step }).await
+    /// The third step, for a batch whose order is not stored.
+    #[boxed]
+    pub(super) async fn take_over(
+        &self,
+        new: &BatchRecord,
+        start_at: Option<Timestamp>,
+        sealed: bool,
+    ) -> Result<(), BatchError> {
+        let (account, id, step) = (new.account, new.id, ReplaceStep::TakeOver { start_at, sealed });
+        self.ask_owner(id, ReplaceBatch { account, id, step }).await.map(drop)
     }
 }
 
@@ -199,6 +227,8 @@ impl ReplaceStep {
                     return Err(BatchError::Outdated);
                 }
                 record.life.cancel(now)?;
+                // A batch that is paused at its start has sent nothing, like a draft.
+                record.life.started_at = None;
                 record.replacement = Some(Replacement::By(to));
             }
             (Self::TakeOver { start_at, sealed }, Some(Replacement::Unfinished(_))) => {
@@ -217,6 +247,26 @@ impl BatchRecord {
         match self.replacement {
             Some(Replacement::By(new)) => Some(new),
             _ => None,
+        }
+    }
+
+    /// Whether the batch was cancelled as a draft, and no other stands for it.
+    pub(super) fn was_given_up(&self) -> bool {
+        let life = &self.life;
+        life.state == BatchState::Cancelled && life.started_at.is_none() && self.replacement.is_none()
+    }
+
+    /// Marks a new batch as the unfinished replacement of a draft. Its start time waits in the
+    /// result. Unless it has a new list, the same audience keeps what the draft knows of its people.
+    pub(super) fn prepare_to_replace(&mut self, old: &BatchView, has_list: bool) -> Predecessor {
+        let batch = old.record.id;
+        self.replacement = Some(Replacement::Unfinished(batch));
+        self.earlier_draft = (self.audience == old.record.audience && !has_list).then_some(batch);
+        Predecessor {
+            batch,
+            commands: old.record.life.commands,
+            rows_received: old.progress.rows_received,
+            start_at: self.start_at.take(),
         }
     }
 
@@ -254,6 +304,7 @@ impl BatchRecord {
         self.check_complete()?;
         let problem = match self.life.state {
             state if state.is_ended() => problem::batch_ended(state),
+            _ if self.is_paused_by_values() => return Ok(()),
             state if state != BatchState::Draft || self.life.is_counting() => {
                 problem::batch_begun()
             }

@@ -114,7 +114,8 @@ impl BatchReports {
     ) -> Option<AccountEvent> {
         let state = record.life.state;
         let is_start = before.life.state == BatchState::Draft && state == BatchState::Running;
-        let is_refused = (before.life.is_counting() && record.life.refused_start().is_some())
+        let is_refused = (before.life.refused_start().is_none()
+            && record.life.refused_start().is_some())
             || (record.is_refused_by_edit() && !before.is_refused_by_edit())
             || (record.has_missed_start() && !before.has_missed_start());
         (state != before.life.state || is_refused).then(|| self.event(record, is_start, total))

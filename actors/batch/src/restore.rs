@@ -202,11 +202,17 @@ impl RestoreStep {
             Self::Release { resend } => record.life.release(*resend, now),
             Self::Confirm => record.life.confirm(now),
         }
-        // What was started is not copied any further: the rest may have been sent.
+        // Nothing is copied any further by itself: the rest may have been sent.
         let is_moved = doubt.is_imported && record.life.doubt.is_none();
-        if !is_moved && record.life.started_at.is_some() && record.is_incomplete() {
-            (record.life.sealed, record.copying) = (true, None);
+        if !is_moved && record.is_incomplete() {
+            record.order = None;
+            if record.life.started_at.is_some() {
+                (record.life.sealed, record.copying) = (true, None);
+            } else {
+                record.copy_failure = Some(problem::copy_restored());
+            }
         }
+        record.life.awaits_first_check &= is_moved;
         record.life.count_change();
         CommandEffect::Changed
     }

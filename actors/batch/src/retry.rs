@@ -1,15 +1,14 @@
 //! Makes a new draft of the rows of an ended batch that can be sent again.
 //!
 //! The batch lists its [attempts](super::attempts), and that list changes together with the
-//! creation of each retry. Only one retry is copied at a time. If that is interrupted, the next
-//! request continues it.
+//! creation of each retry. The retry then copies its rows like any other [order](super::order).
 
 use std::sync::Arc;
 
 use zajil_model::batch::attempts::MAX_ATTEMPTS;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf};
-use zajil_model::batch::{Batch, BatchCommand, DeletedGroups};
+use zajil_model::batch::{Batch, DeletedGroups};
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -20,7 +19,7 @@ use zajil_tasks::boxed;
 use super::attempts::RELATIVES;
 use super::copy::{CopiedRow, CopyRows};
 use super::record::{BatchRecord, Duplicates};
-use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
+use super::{BLOCK_ROWS, BatchError, Batches, notify, store};
 
 mod options;
 mod plan;
@@ -55,13 +54,15 @@ impl Batches {
         rules.end_at = plan.end_at;
         let mut record = BatchRecord {
             rules,
-            id: ports.ids.allocate().await?,
+            id: self.new_id(plan.id).await?,
             senders: plan.senders.clone(),
             start_at,
             deadline: None,
             // The upload of the first batch has decided about duplicates.
             duplicates: Duplicates::Keep,
             copying: Some(Audience::default()),
+            order: None,
+            copy_failure: None,
             life: Batch::draft(now),
             pause_cause: None,
             retry_of: Some(retry_of),
@@ -81,13 +82,9 @@ impl Batches {
         Ok(record)
     }
 
-    /// Copies the rows into the retry, and seals it.
+    /// Copies the rows that the retry does not have yet.
     #[boxed]
-    pub async fn fill_retry(
-        &self,
-        plan: &RetryPlan,
-        retry: &BatchRecord,
-    ) -> Result<BatchView, BatchError> {
+    pub async fn copy_retry(&self, plan: &RetryPlan, retry: &BatchRecord) -> Result<(), BatchError> {
         let (account, id) = (retry.account, retry.id);
         Box::pin(self.link(&plan.attempt(retry), plan.source.id, true)).await?;
         let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
@@ -103,10 +100,7 @@ impl Batches {
             let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
             router.execute(id.shard(), request, self).await??;
         }
-        match &retry.copying {
-            Some(copying) => self.end_copy(retry, copying).await,
-            None => Ok(self.command(account, id, BatchCommand::Seal).await?.view),
-        }
+        Ok(())
     }
 
     fn copy_of(&self, plan: &RetryPlan, record: &MessageRecord) -> Option<CopiedRow> {

@@ -107,39 +107,6 @@ impl RowConverter<'_> {
         converted
     }
 
-    /// Checks the first rows of a batch. Returns an error if a placeholder has no column: its name
-    /// is probably wrong, and every row would be refused.
-    pub(super) fn check_columns(&self, rows: &[UploadRow]) -> Result<(), BatchError> {
-        let mut unique = FxHashSet::default();
-        let rows = rows.iter().filter_map(|row| row.row.as_ref().ok());
-        let mut rows = rows.filter(|row| row.content.is_none());
-        let Some(first) = rows.next() else {
-            return Ok(());
-        };
-        let cells = std::iter::once(first)
-            .chain(rows)
-            .flat_map(|row| &row.variables);
-        let names = cells.map(|(name, _)| name.as_str());
-        let mut columns: Vec<&str> = names.filter(|name| unique.insert(*name)).collect();
-        if let Some(column) = self.record.text.language_column()
-            && !is_among(column, &columns)
-        {
-            let error =
-                problem::followed_by(problem::language_column_missing(column), listed(&columns));
-            return Err(BatchError::Field(error.at(LANGUAGE_FIELD)));
-        }
-        let defaults = self.record.text.variables.iter();
-        let defaults = defaults.map(|(name, _)| name.as_str());
-        let defaults: Vec<&str> = defaults.filter(|name| unique.insert(*name)).collect();
-        for wording in self.wording.in_each_language() {
-            if let Err(error) = wording::bind(wording, &columns, &defaults) {
-                columns.extend(defaults);
-                return Err(BatchError::Field(unfilled(wording, &error, &columns)));
-            }
-        }
-        Ok(())
-    }
-
     fn convert_row(
         &self,
         number: u64,
@@ -331,6 +298,41 @@ impl RowConverter<'_> {
             }),
             _ => Err(errors),
         }
+    }
+}
+
+impl BatchRecord {
+    /// Checks the first rows of a batch. Returns an error if a placeholder has no column: its name
+    /// is probably wrong, and every row would be refused.
+    pub(super) fn check_columns(&self, rows: &[UploadRow]) -> Result<(), BatchError> {
+        let mut unique = FxHashSet::default();
+        let rows = rows.iter().filter_map(|row| row.row.as_ref().ok());
+        let mut rows = rows.filter(|row| row.content.is_none());
+        let Some(first) = rows.next() else {
+            return Ok(());
+        };
+        let cells = std::iter::once(first)
+            .chain(rows)
+            .flat_map(|row| &row.variables);
+        let names = cells.map(|(name, _)| name.as_str());
+        let mut columns: Vec<&str> = names.filter(|name| unique.insert(*name)).collect();
+        if let Some(column) = self.text.language_column()
+            && !is_among(column, &columns)
+        {
+            let error =
+                problem::followed_by(problem::language_column_missing(column), listed(&columns));
+            return Err(BatchError::Field(error.at(LANGUAGE_FIELD)));
+        }
+        let defaults = self.text.variables.iter();
+        let defaults = defaults.map(|(name, _)| name.as_str());
+        let defaults: Vec<&str> = defaults.filter(|name| unique.insert(*name)).collect();
+        for wording in Wording::parse(&self.text).in_each_language() {
+            if let Err(error) = wording::bind(wording, &columns, &defaults) {
+                columns.extend(defaults);
+                return Err(BatchError::Field(unfilled(wording, &error, &columns)));
+            }
+        }
+        Ok(())
     }
 }
 

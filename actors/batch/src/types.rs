@@ -34,7 +34,8 @@ use zajil_tasks::Tasks;
 
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
-use super::{CheckProgress, ZoneRows};
+use super::order::OrderPorts;
+use super::{CheckProgress, UploadReport, ZoneRows};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {
@@ -178,6 +179,12 @@ pub struct BatchView {
     /// Set while the audience is being checked.
     #[serde(default)]
     pub check: Option<CheckProgress>,
+    /// Why the last attempt to copy its rows has failed. The copy goes on by itself.
+    #[serde(default)]
+    pub copy_error: Option<Problem>,
+    /// Set for some minutes after the rows of a whole campaign were copied.
+    #[serde(default)]
+    pub copy_report: Option<Arc<UploadReport>>,
     /// Messages per second that were settled recently.
     pub rate: f64,
     /// Expected completion. `None` if the batch is paused or has ended, or if rows wait for
@@ -266,6 +273,7 @@ pub struct BatchPorts {
     pub opt_outs: OptOutList,
     pub identity: Identity,
     pub instances: Arc<dyn BatchInstances>,
+    pub orders: Arc<dyn OrderPorts>,
     pub shard_router: ShardRouter,
     pub tracker: Tasks,
     pub accepted: AcceptedMetrics,

@@ -5,6 +5,7 @@
 //! cases, a client can resume an interrupted upload, or repeat it from the beginning. The messages
 //! that one instance sends for the batch are a *part* of it.
 
+mod report;
 mod resume;
 mod withdraw;
 mod write;
@@ -18,6 +19,7 @@ use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
 use zajil_actors_records::directory::Directory;
 use zajil_actors_runtime::rows::Version;
 use zajil_model::address::Address;
+use zajil_model::batch::order::Bookmark;
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::problem;
 use zajil_storage::StoreError;
@@ -33,6 +35,7 @@ use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::wording::Wording;
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, DeclinedRow, store};
+pub use report::UploadReport;
 use withdraw::MessageIndex;
 
 /// Maximum number of rows in a block, which is stored as a whole.
@@ -80,6 +83,8 @@ type BlockLock = Arc<OwnedMutexGuard<()>>;
 pub(super) enum Uploader {
     /// A client, with the number of its first row.
     Client(u64),
+    /// The batch itself, which carries out its order.
+    Copy,
     /// The check before a counted start, which adds new members also to a sealed batch.
     Check,
 }
@@ -88,7 +93,7 @@ impl Uploader {
     fn may_add(self, shared: &BatchShared) -> Result<(), BatchError> {
         let record = shared.record();
         let may_add = match self {
-            Self::Client(_) => record.life.takes_rows(),
+            Self::Client(_) | Self::Copy => record.life.takes_rows(),
             Self::Check => record.life.is_counting(),
         };
         may_add.then_some(()).ok_or(BatchError::TakesNoRows)
@@ -111,11 +116,13 @@ pub(super) struct LocalUpload {
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     /// Number of the client's next row.
     next: u64,
+    /// Is stored with the next block.
+    pub(super) bookmark: Option<Bookmark>,
     first_refusals: Vec<RefusedRow>,
     refusals: RefusalCounts,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct UploadProgress {
     /// Progress of the whole batch.
     pub progress: Progress,
@@ -141,7 +148,7 @@ impl LocalUpload {
         shared.record().check_confirmed()?;
         let cache = Arc::clone(&shared.upload)
             .try_lock_owned()
-            .map_err(|_| row_gap(&shared))?;
+            .map_err(|_| shared.row_gap())?;
         // Whether rows get zones can change until the lock is held.
         let record = shared.record();
         let wording = Wording::parse(&record.text);
@@ -158,6 +165,7 @@ impl LocalUpload {
             wording,
             channels,
             next: 0,
+            bookmark: None,
             first_refusals: Vec::new(),
             refusals: RefusalCounts::default(),
         };
@@ -166,10 +174,10 @@ impl LocalUpload {
         let received = upload.shared.progress.lock().rows_received;
         upload.next = match uploader {
             Uploader::Client(from_row) => from_row,
-            Uploader::Check => received,
+            Uploader::Copy | Uploader::Check => received,
         };
         if upload.next > received {
-            return Err(row_gap(&upload.shared));
+            return Err(upload.shared.row_gap());
         }
         Ok(upload)
     }
@@ -197,7 +205,7 @@ impl LocalUpload {
         let before = self.begin_block().await?.1;
         let (from, count) = (self.next, rows.len() as u64);
         if from > before.rows_received {
-            return Err(row_gap(&self.shared));
+            return Err(self.shared.row_gap());
         }
         let (id, first) = (self.record.id, before.rows_received);
         let (repeated, new) = rows.split_at((first - from).min(count) as usize);
@@ -211,6 +219,7 @@ impl LocalUpload {
         let (block, _) = self.begin_block().await?;
         let mut converted = self.convert(before, from, rows, &people).await?;
         converted.progress.withdrawn += withdrawn;
+        converted.progress.bookmark = self.bookmark.or(before.bookmark);
         self.check_limit(before, converted.progress)?;
         receipt.left_out = std::mem::take(&mut converted.left_out);
         converted.receipt = Some(receipt.to_write(id, first));
@@ -236,7 +245,7 @@ impl LocalUpload {
 
     /// Refuses a block that would take a started batch above its `max_people`.
     fn check_limit(&mut self, before: Progress, after: Progress) -> Result<(), BatchError> {
-        if matches!(self.uploader, Uploader::Client(_))
+        if !matches!(self.uploader, Uploader::Check)
             && after.accepted > before.accepted
             && let Some(max) = self.shared.record().upload_limit()
             && after.without_withdrawn().accepted > max
@@ -317,7 +326,7 @@ impl LocalUpload {
             watch: &cache.watch,
         };
         if before.accepted == 0 {
-            converter.check_columns(&rows)?;
+            self.record.check_columns(&rows)?;
         }
         let taken = cache.taken.get_or_insert_default();
         taken.declined.add(declining);
@@ -358,10 +367,12 @@ impl LocalUpload {
     }
 }
 
-/// Returns the error for an upload that must continue with another row.
-fn row_gap(shared: &BatchShared) -> BatchError {
-    BatchError::RowGap {
-        expected: shared.progress.lock().rows_received,
+impl BatchShared {
+    /// Returns the error for an upload that must continue with another row.
+    pub(super) fn self.row_gap() -> BatchError {
+        BatchError::RowGap {
+            expected: self.progress.lock().rows_received,
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use zajil_model::id::{AccountId, BatchId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
 use crate::directory::{DirectoryError, stored_accounts};
@@ -77,7 +77,7 @@ pub struct KeptList {
 }
 
 impl DraftRecord {
-    /// A closed draft names its list only so that a failed deletion is repeated.
+    /// A closed draft names a list only so that the file is deleted with it.
     pub fn usable_list(&self) -> Option<KeptList> {
         self.list.clone().filter(|_| self.batch.is_none())
     }
@@ -166,6 +166,26 @@ impl Drafts {
             tracing::warn!(%error, "cannot delete the list of a closed draft yet");
         }
         Ok(draft)
+    }
+
+    /// Returns the write that closes a draft, unless it has changed since it was read. With
+    /// `gives_list`, the file of its list belongs to the batch from then on.
+    #[boxed]
+    pub async fn closing(
+        &self,
+        account: AccountId,
+        read: &DraftRecord,
+        batch: BatchId,
+        gives_list: bool,
+    ) -> Result<RowWrite, DirectoryError> {
+        let row = DRAFTS.row(account, read.id);
+        let (stored, version) = row.get_with_version(&*self.node.store).await?;
+        let stored = stored.filter(|draft| draft.revision == read.revision);
+        let mut draft = stored.ok_or_else(problem::batch_outdated)?;
+        draft.list.take_if(|_| gives_list);
+        (draft.batch, draft.updated_at) = (Some(batch), self.node.clock.now());
+        draft.revision += 1;
+        Ok(row.replace(version, &draft))
     }
 
     /// Gives a draft its list, and deletes the file that is left over: the earlier one, or this one.

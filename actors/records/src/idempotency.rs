@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use zajil_actors_runtime::ids::ShardClocks;
 use zajil_actors_runtime::rows::decode;
 use zajil_actors_runtime::shard_router::{OwnerError, ShardRouter};
-use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Store, StoreError};
@@ -116,6 +116,10 @@ struct StoredResponse {
     /// if the request was completed before its response was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     promise: Option<CheckReservation>,
+    /// Set, in place of a response, while the request creates the batch with this id. Stored from
+    /// format 7 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    creates: Option<BatchId>,
     /// False if any caller of the account may have stored the response, as in version 0.5.
     #[serde(default)]
     is_separate: bool,
@@ -246,6 +250,11 @@ impl Idempotency {
             let response: StoredResponse = decode("idempotency key", response)?;
             if response.at + RESPONSE_TTL <= now {
                 continue;
+            }
+            if response.creates.is_some() {
+                // The request was interrupted, and its repetition goes on with the same batch.
+                let mismatch = (IdempotencyStatus::Mismatch, response.is_separate);
+                return Ok((response.body_hash != body).then_some(mismatch));
             }
             let outcome = match response.promise {
                 Some(promise) => self.reservation_outcome(promise).await?,

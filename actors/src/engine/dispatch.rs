@@ -108,6 +108,8 @@ requests! {
     batch::review::ReviewTemplate,
     batch::check::CheckAgain,
     batch::group_deletion::ReleaseGroup,
+    batch::order::request::PlaceOrder,
+    batch::order::wait::AwaitOrder,
     instance::commands::obstacle::GetObstacle,
 }
 

@@ -16,7 +16,7 @@ use super::features::Features;
 use super::{EnginePorts, StartError, tables};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
-use crate::batch::{BatchPorts, BatchReader, BatchReporter, Batches};
+use crate::batch::{BatchPorts, BatchReader, BatchReporter, Batches, NodeOrderPorts};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
@@ -91,7 +91,14 @@ impl Features {
         instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
         let records = (&directory, templates);
-        let batches = start_batches(&node, records, (&feed, &audit_log), &list, &instances).await;
+        let batches = start_batches(
+            &node,
+            records,
+            (&feed, &audit_log),
+            &list,
+            (&instances, &media),
+        )
+        .await;
         batch_reader.connect(&batches);
         let queries = WithoutErased::new(&node.queries, &list);
         let opt_outs = OptOuts::new(
@@ -229,11 +236,11 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
 
 /// Also opens the batches that are running or have a start time.
 async fn start_batches(
-    node: &NodeContext,
+    node: &Arc<NodeContext>,
     (directory, templates): (&Directory, LatestTemplates),
     (feed, audit_log): (&Feed, &AuditLog),
     opt_outs: &OptOutList,
-    instances: &Instances,
+    (instances, media): (&Instances, &MediaLibrary),
 ) -> Batches {
     let ports = BatchPorts {
         rows: node.store.clone(),
@@ -251,6 +258,10 @@ async fn start_batches(
         }),
         opt_outs: opt_outs.clone(),
         instances: Arc::new(instances.clone()),
+        orders: Arc::new(NodeOrderPorts {
+            node: node.clone(),
+            media: media.clone(),
+        }),
         shard_router: node.shard_router.clone(),
         tracker: node.tasks.clone(),
         identity: Identity::new(node.store.clone(), node.clock.clone()),

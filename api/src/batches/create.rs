@@ -3,61 +3,149 @@
 
 use std::sync::Arc;
 
-use zajil_actors::batch::{self, BatchText};
+use zajil_actors::batch::{
+    self, BatchText, BatchView, CampaignRequest, PlannedBatch, Provenance, Recipients, UploadReport,
+};
+use zajil_actors::engine::RowWrite;
 use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, check_new_batch};
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
+use zajil_contract::words::AuditAction;
 use zajil_model::batch::audience::Audience;
+use zajil_model::batch::order::Start;
 use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE};
 use zajil_model::id::{BatchId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
-use super::sources::SourceLookup;
+use super::sources::{find_audience, require_contacts};
 use super::start::warnings_of_audience;
 use super::translations::GivenTranslations;
 use super::view::show_batch_detail;
+use super::warnings;
 use crate::auth::{Caller, Identity};
-use crate::call::{Call, Reply};
+use crate::call::{Call, Context, Creation, Reply};
 use crate::channel_templates::shared;
 use crate::error::{Answer, ApiError};
 use crate::instances::lookup::find_optional;
 use crate::media::choice::file_choice;
 
 pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<BatchDetail>> {
-    let (body, report) = call.body_and_report()?;
-    call.run_once(async {
-        let last_attempt = Some(call.now() + MAX_BATCH_AGE);
-        let (new, warnings) = complete_batch(call, body, report, last_attempt).await?;
-        let view = call
-            .batches()
-            .create(call.account, new)
-            .await
-            .map_err(|error| call.doubting(error))?;
-        call.changed(view.record.id, None);
-        note_author(call, view.record.id).await;
-        call.warn(warnings);
-        call.warn(warnings_of_audience(&view));
-        call.warn(Box::pin(super::warnings::of_draft(call, &view.record)).await);
-        Ok(show_batch_detail(call, &view, Vec::new()).await)
-    })
-    .await
+    let body = call.body_and_report()?;
+    let created = call.create_once(|creation| {
+        Box::pin(async move {
+            match creation {
+                Creation::New(id) => Box::pin(create(call, id, body)).await,
+                Creation::Exists(id) => show_created(call, id).await,
+            }
+        })
+    });
+    created.await
 }
 
-/// The batch exists already, and works without its author. So an error does not fail the request.
-pub(super) async fn note_author(caller: &Caller, batch: BatchId) {
-    let author = match &caller.identity {
+/// Stores a whole campaign together with the rows in `along`.
+#[boxed]
+pub(super) async fn store_campaign(
+    call: &Context,
+    planned: PlannedBatch,
+    provenance: Provenance,
+    along: Vec<RowWrite>,
+) -> Answer<Option<UploadReport>> {
+    let (id, starts) = (planned.record.id, planned.order.start == Start::Wanted);
+    let provenance = Provenance {
+        author: Some(author(call)),
+        ..provenance
+    };
+    let created = call
+        .batches()
+        .create_planned(planned, &provenance, along)
+        .await;
+    let report = created.map_err(|error| call.doubting(error))?;
+    call.changed(id, None);
+    if starts {
+        call.changed_as(AuditAction::BatchStarted, id, None);
+    }
+    Ok(report)
+}
+
+/// Shows a new batch once it has its rows, or else after a moment, with the progress of its copy.
+#[boxed]
+pub(super) async fn show_created(call: &Context, id: BatchId) -> Answer<BatchDetail> {
+    let view = call.batches().view_after_order(call.account, id).await?;
+    call.warn(
+        view.copy_report
+            .iter()
+            .flat_map(|report| report.warnings.clone()),
+    );
+    if view.record.life.started_at.is_some() {
+        call.warn(Box::pin(warnings::at_start(call, &view)).await);
+    }
+    show_new(call, &view).await
+}
+
+async fn create(
+    call: &Context,
+    id: Option<BatchId>,
+    (mut body, report): (NewBatch, ValidationReport),
+) -> Answer<BatchDetail> {
+    let (named, starts_now) = (body.audience.0.take().flatten(), body.start_now.take());
+    let last_attempt = Some(call.now() + MAX_BATCH_AGE);
+    let (batch, mut warnings) = complete_batch(call, body, report, last_attempt).await?;
+    let Some(named) = named else {
+        let created = call.batches().create_as(call.account, id, batch).await;
+        let view = created.map_err(|error| call.doubting(error))?;
+        call.changed(view.record.id, None);
+        // The batch works without its author, so an error does not fail the request.
+        if let Err(error) = call
+            .batches()
+            .note_author(view.record.id, author(call))
+            .await
+        {
+            tracing::warn!(batch = %view.record.id, %error, "cannot store the author of a batch");
+        }
+        call.warn(warnings);
+        return show_new(call, &view).await;
+    };
+    require_contacts(call)?;
+    let request = CampaignRequest {
+        recipients: Recipients::Audience(
+            find_audience(call, named, "audience.", &mut warnings).await?,
+        ),
+        batch,
+        replaces: None,
+        starts_now: starts_now == Some(true),
+    };
+    let planned = call.batches().plan(call.account, id, request).await?;
+    let (id, early) = (
+        planned.record.id,
+        call.batches().try_first_rows(&planned).await?,
+    );
+    let report = store_campaign(call, planned, Provenance::default(), Vec::new()).await?;
+    call.warn(warnings);
+    call.warn(report.into_iter().flat_map(|report| report.warnings));
+    let shown = show_created(call, id).await?;
+    call.warn(early.into_iter().filter(|_| shown.batch.incomplete));
+    Ok(shown)
+}
+
+#[boxed]
+async fn show_new(call: &Context, view: &BatchView) -> Answer<BatchDetail> {
+    call.warn(warnings_of_audience(view));
+    call.warn(Box::pin(warnings::of_draft(call, &view.record)).await);
+    Ok(show_batch_detail(call, view, Vec::new()).await)
+}
+
+fn author(caller: &Caller) -> String {
+    match &caller.identity {
         Identity::Key(key, _) => key.name.clone(),
         Identity::User(signed_in, _) if signed_in.user.name.trim().is_empty() => {
             signed_in.user.email.clone()
         }
         Identity::User(signed_in, _) => signed_in.user.name.clone(),
         Identity::Operator => caller.actor(),
-    };
-    if let Err(error) = caller.batches().note_author(batch, author).await {
-        tracing::warn!(%batch, %error, "cannot store the author of a batch");
     }
 }
 
@@ -73,6 +161,10 @@ pub(super) async fn complete_batch(
     last_attempt: Option<Timestamp>,
 ) -> Answer<(batch::NewBatch, Vec<Problem>)> {
     check_new_batch(&mut body, &mut report, caller.now());
+    // Previews and drafts name their recipients beside the batch.
+    if body.audience.0.take().flatten().is_some() {
+        report.add_ignored("audience");
+    }
     let several = body.instances.unwrap_or_default().0;
     let named: Vec<IdOrName> = body.instance.into_iter().chain(several).collect();
     let senders = find_senders(caller, &named, &mut report).await?;
@@ -124,12 +216,7 @@ pub(super) async fn complete_batch(
     warnings.extend(caller.requester.check_start(body.start_at, caller.now())?);
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
-        let lookup = SourceLookup {
-            caller,
-            path: "exclude.",
-            warnings: &mut warnings,
-        };
-        exclude = Box::pin(lookup.find(named)).await?;
+        exclude = find_audience(caller, named, "exclude.", &mut warnings).await?;
     }
     let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
     let mut text = text.ok_or(ApiError::INTERNAL)?;

@@ -15,6 +15,7 @@ use crate::error::{Answer, ApiError};
 use crate::router::Router;
 
 mod list;
+mod start;
 mod trial;
 
 pub(super) fn serve(router: &mut Router) {
@@ -27,6 +28,7 @@ pub(super) fn serve(router: &mut Router) {
         .serve(list::upload_draft_list)
         .serve(list::get_draft_columns)
         .serve(list::add_draft_rows)
+        .serve(start::start_draft)
         .serve(trial::preview_draft)
         .serve(trial::test_draft);
 }

@@ -1,94 +1,102 @@
-//! Route that gives a draft another text, audience, filter or exclusion, by replacing it.
+//! Routes that give a draft another text, audience, filter or exclusion, or the current values of its
+//! contacts, by replacing it.
 
-use zajil_actors::batch::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Revision};
+use zajil_actors::batch::{BatchRecord, BatchText, BatchView, KeptPeople, Provenance, Revision};
 use zajil_contract::batches::{
-    self as contract, BatchDetail, BatchReplacement, InstanceList, NewBatch, ReplaceBatch,
+    self as contract, BatchDetail, BatchReplacement, InstanceList, NewBatch, RenewBatch,
+    ReplaceBatch,
 };
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
+use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::{BatchCommand, MAX_BATCH_AGE};
+use zajil_model::id::BatchId;
 use zajil_model::message::Purpose;
 use zajil_model::problem;
 
-use super::audience::copy_rows;
-use super::create::{complete_batch, note_author};
+use super::create::{complete_batch, store_campaign};
 use super::find_record;
-use super::sources::{SourceLookup, require_contacts};
+use super::sources::{find_audience, require_contacts};
 use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
-use crate::call::{Call, Context, Reply};
+use crate::call::{Call, Context, Creation, Reply};
 use crate::error::{Answer, ApiError};
 
-/// Where the people of a replacement come from. Rows of earlier batches are always read again.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum People {
-    /// Only the text changes, so nobody who has joined a group since is added.
-    Same,
-    /// The exclusions or the filter change. The groups are read again, for those who now belong.
-    SameLists,
-    NewAudience,
-}
-
 pub(super) async fn replace_batch(call: &Call<ReplaceBatch>) -> Answer<Reply<BatchDetail>> {
-    let record = find_record(call, call.id).await?;
-    let body = call.body()?;
-    call.run_once(Box::pin(replace(call, &record, body))).await
+    let (record, body) = (find_record(call, call.id).await?, call.body()?);
+    call.create_once(|creation| Box::pin(replace(call, creation, &record, Some(body))))
+        .await
 }
 
+pub(super) async fn renew_batch(call: &Call<RenewBatch>) -> Answer<Reply<BatchDetail>> {
+    let record = find_record(call, call.id).await?;
+    call.create_once(|creation| Box::pin(replace(call, creation, &record, None)))
+        .await
+}
+
+/// Without a body, only the values change.
 async fn replace(
     call: &Context,
+    creation: Creation,
     record: &BatchRecord,
-    body: BatchReplacement,
+    body: Option<BatchReplacement>,
 ) -> Answer<BatchDetail> {
     let batches = call.batches();
-    let old = batches.replaceable(record).await?;
-    let (revision, people) = Box::pin(revise(call, &old.record, body)).await?;
-    let to_read = if people == People::Same {
-        revision.audience.only_batches()
-    } else {
-        revision.audience.clone()
+    let id = match creation {
+        Creation::New(id) => Box::pin(create(call, id, record, body)).await?,
+        Creation::Exists(id) => {
+            call.warn(batches.await_order(call.account, id).await?.warnings);
+            id
+        }
     };
-    if !to_read.is_empty() {
-        require_contacts(call)?;
-    }
-    let new = batches.begin_replacement(&old.record, revision).await?;
-    if let Err(error) = Box::pin(fill(call, &old, &new, &to_read, people)).await {
-        discard(call, &new).await;
-        return Err(error);
-    }
-    let ended = batches.end_replacement(&old, new.id).await;
-    // After any other error, the old batch may have given way already.
-    if matches!(
-        ended,
-        Err(BatchError::Outdated | BatchError::NotPossible(_))
-    ) {
-        discard(call, &new).await;
-    }
-    let BatchUpdate { view, barrier } = ended.map_err(|error| call.doubting(error))?;
-    call.changed(old.record.id, Some(new.id.to_string()));
-    note_author(call, new.id).await;
-    call.set_message("Batch replaced successfully");
-    let (before, after) = (
-        old.progress.without_withdrawn().accepted,
-        view.progress.accepted,
-    );
-    call.warn((before != after).then(|| problem::people_changed(before, after)));
+    call.changed(record.id, Some(id.to_string()));
+    let view = batches.get(call.account, id).await?;
     call.warn(warnings_of_audience(&view));
-    Ok(show_batch_detail(call, &view, barrier.missing).await)
+    Ok(show_batch_detail(call, &view, Vec::new()).await)
 }
 
-async fn revise(
+async fn create(
     call: &Context,
-    old: &BatchRecord,
-    mut body: BatchReplacement,
-) -> Answer<(Revision, People)> {
-    let mut people = People::Same;
+    id: Option<BatchId>,
+    record: &BatchRecord,
+    body: Option<BatchReplacement>,
+) -> Answer<BatchId> {
+    let (batches, renews) = (call.batches(), body.is_none());
+    let old = batches.replaceable(record).await?;
+    let mut revision = Box::pin(revise(call, &old.record, body.unwrap_or_default())).await?;
+    revision.resumes = renews;
+    Box::pin(warn_of_purpose(call, &old, &revision)).await?;
+    let planned = batches.plan_replacement(&old, id, revision).await?;
+    if !planned.order.source.audience().is_empty() {
+        require_contacts(call)?;
+    }
+    // The forms of the console can express a batch only as long as nothing else has changed it.
+    let mut provenance = Provenance::default();
+    if renews {
+        provenance = Provenance {
+            reopened_as: None,
+            ..batches.provenance(record.id).await?
+        };
+    }
+    let id = planned.record.id;
+    let report = match store_campaign(call, planned, provenance, Vec::new()).await? {
+        Some(report) => report,
+        None => batches.await_order(call.account, id).await?,
+    };
+    let [before, after] =
+        [old.progress, report.upload.progress].map(|rows| rows.without_withdrawn().accepted);
+    call.warn(report.warnings);
+    call.warn((before != after).then(|| problem::people_changed(before, after)));
+    Ok(id)
+}
+
+async fn revise(call: &Context, old: &BatchRecord, mut body: BatchReplacement) -> Answer<Revision> {
+    let mut people = KeptPeople::All;
     let (mut audience, mut exclude) = (old.audience.clone(), old.exclude.clone());
     let mut deleted_groups = old.deleted_groups;
     if let Some(named) = body.exclude.0.take() {
         deleted_groups.of_exclusion = None;
-        people = People::SameLists;
+        people = KeptPeople::OfLists;
         exclude = match named {
             Some(named) => find_sources(call, old, named, "exclude.").await?,
             None => Audience::default(),
@@ -96,10 +104,10 @@ async fn revise(
     }
     if let Some(named) = body.audience.0.take().flatten() {
         deleted_groups.of_audience = None;
-        people = People::NewAudience;
+        people = KeptPeople::Nobody;
         audience = find_sources(call, old, named, "audience.").await?;
     }
-    if people == People::SameLists && !old.exclude.is_empty() {
+    if people == KeptPeople::OfLists && !old.exclude.is_empty() {
         let uploads = call.batches().uploads_of(old).await?;
         let has_list =
             audience.is_empty() || uploads.iter().any(|(_, rows)| rows.has_excluded_list);
@@ -110,9 +118,9 @@ async fn revise(
         .take()
         .map_or_else(|| old.text.only.clone(), |only| only.0);
     let date_order = body.date_order.or(old.text.date_order);
-    if people != People::NewAudience && (only != old.text.only || date_order != old.text.date_order)
+    if people != KeptPeople::Nobody && (only != old.text.only || date_order != old.text.date_order)
     {
-        people = People::SameLists;
+        people = KeptPeople::OfLists;
         let uploads = call.batches().uploads_of(old).await?;
         // Version 0.5 has counted such rows only as suppressed.
         let is_filtered = !old.text.only.is_empty();
@@ -128,13 +136,14 @@ async fn revise(
     };
     (text.only, text.date_order) = (only, date_order);
     text.filter().check()?;
-    let revision = Revision {
+    Ok(Revision {
+        people,
+        resumes: false,
         text,
         audience,
         exclude,
         deleted_groups,
-    };
-    Ok((revision, people))
+    })
 }
 
 async fn find_sources(
@@ -144,12 +153,7 @@ async fn find_sources(
     path: &'static str,
 ) -> Answer<Audience> {
     let mut warnings = Vec::new();
-    let lookup = SourceLookup {
-        caller: call,
-        path,
-        warnings: &mut warnings,
-    };
-    let audience = Box::pin(lookup.find(named)).await?;
+    let audience = find_audience(call, named, path, &mut warnings).await?;
     if audience.batches.iter().any(|rows| rows.batch == old.id) {
         let field = format!("{path}batches");
         return Err(ApiError::field(&field, problem::audience_is_own_batch()));
@@ -197,27 +201,13 @@ async fn find_text(call: &Context, old: &BatchRecord, body: BatchReplacement) ->
     Ok(text)
 }
 
-async fn fill(
-    call: &Context,
-    old: &BatchView,
-    new: &BatchRecord,
-    audience: &Audience,
-    people: People,
-) -> Answer<()> {
-    let kept = match people {
-        People::NewAudience => None,
-        _ => Some(
-            call.batches()
-                .kept_rows(&old.record, people == People::Same)
-                .await?,
-        ),
-    };
-    let copied = Box::pin(copy_rows(call, new, audience, kept)).await?;
-    if copied.taken == 0 && old.progress.accepted > 0 {
-        return Err(problem::nobody_left().into());
-    }
-    let is_marketing = |batch: &BatchRecord| batch.text.purpose() == Purpose::Marketing;
-    if people != People::NewAudience && is_marketing(&old.record) && !is_marketing(new) {
+/// Rows that marketing has left out were not stored, so a service message cannot bring them back.
+async fn warn_of_purpose(call: &Context, old: &BatchView, revision: &Revision) -> Answer<()> {
+    let is_marketing = |text: &BatchText| text.purpose() == Purpose::Marketing;
+    if revision.people != KeptPeople::Nobody
+        && is_marketing(&old.record.text)
+        && !is_marketing(&revision.text)
+    {
         let uploads = call.batches().uploads_of(&old.record).await?;
         let rows: u64 = uploads
             .iter()
@@ -226,13 +216,4 @@ async fn fill(
         call.warn((rows > 0).then(|| problem::marketing_rows_stay_out(rows)));
     }
     Ok(())
-}
-
-/// Cancels a replacement that is given up. If that fails, it stays as a draft that cannot start.
-async fn discard(call: &Context, new: &BatchRecord) {
-    let batches = call.batches();
-    let cancelled = batches.command(new.account, new.id, BatchCommand::Cancel);
-    if let Err(error) = Box::pin(cancelled).await {
-        tracing::warn!(batch = %new.id, %error, "cannot cancel an unfinished replacement");
-    }
 }

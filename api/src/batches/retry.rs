@@ -13,26 +13,36 @@ use super::create::find_senders;
 use super::view::show_batch_detail;
 use super::{find_record, may_use};
 use crate::auth::Caller;
-use crate::call::{Call, Reply};
+use crate::call::{Call, Creation, Reply};
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
 pub(super) async fn retry_batch(call: &Call<RetryBatch>) -> Answer<Reply<BatchDetail>> {
-    call.run_once(async {
-        let plan = Box::pin(plan(call, call.id, call.body_and_report()?)).await?;
-        let batches = call.batches();
-        let new_start = plan.start_at.filter(|_| plan.interrupted.is_none());
-        let starts_at_once = call.requester.check_start(new_start, call.now())?;
-        let retry = Box::pin(batches.begin_retry(&plan))
-            .await
-            .map_err(|error| call.doubting(error))?;
-        call.changed(retry.id, Some(call.id.to_string()));
-        let view = Box::pin(batches.fill_retry(&plan, &retry)).await?;
-        call.warn(starts_at_once);
-        call.warn(warnings(call, &plan, call.id));
-        Ok(show_batch_detail(call, &view, Vec::new()).await)
-    })
-    .await
+    call.create_once(|creation| Box::pin(retry(call, creation)))
+        .await
+}
+
+async fn retry(call: &Call<RetryBatch>, creation: Creation) -> Answer<BatchDetail> {
+    let batches = call.batches();
+    let view = match creation {
+        Creation::New(id) => {
+            let mut plan = Box::pin(plan(call, call.id, call.body_and_report()?)).await?;
+            let new_start = plan.start_at.filter(|_| plan.interrupted.is_none());
+            call.warn(call.requester.check_start(new_start, call.now())?);
+            call.warn(warnings(call, &plan, call.id));
+            plan.id = id;
+            batches
+                .retry(&plan)
+                .await
+                .map_err(|error| call.doubting(error))?
+        }
+        Creation::Exists(id) => {
+            batches.await_order(call.account, id).await?;
+            batches.get(call.account, id).await?
+        }
+    };
+    call.changed(view.record.id, Some(call.id.to_string()));
+    Ok(show_batch_detail(call, &view, Vec::new()).await)
 }
 
 pub(super) async fn preview_batch_retry(call: &Call<PreviewBatchRetry>) -> Answer<RetryPreview> {

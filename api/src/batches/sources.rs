@@ -5,21 +5,38 @@ use zajil_contract::batches as contract;
 use zajil_model::access::Permission;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
 
 use super::find_numbered;
 use super::results::ButtonLabels;
 use crate::auth::{Caller, Identity};
 use crate::error::{Answer, ApiError};
 
-pub(super) struct SourceLookup<'a> {
-    pub(super) caller: &'a Caller,
-    /// What stands before the names of the fields in errors, such as `exclude.`.
-    pub(super) path: &'static str,
-    pub(super) warnings: &'a mut Vec<Problem>,
+struct SourceLookup<'a> {
+    caller: &'a Caller,
+    path: &'static str,
+    warnings: &'a mut Vec<Problem>,
+}
+
+/// `path` stands before the names of the fields in errors, such as `exclude.`.
+#[boxed]
+pub(super) async fn find_audience(
+    caller: &Caller,
+    body: contract::Audience,
+    path: &'static str,
+    warnings: &mut Vec<Problem>,
+) -> Answer<Audience> {
+    SourceLookup {
+        caller,
+        path,
+        warnings,
+    }
+    .find(body)
+    .await
 }
 
 impl SourceLookup<'_> {
-    pub(super) async fn find(mut self, body: contract::Audience) -> Answer<Audience> {
+    async fn find(mut self, body: contract::Audience) -> Answer<Audience> {
         let mut audience = Audience::default();
         if let Some(group) = body.group_id {
             self.check_group(group, "group_id").await?;

@@ -40,6 +40,11 @@ pub(crate) fn show_batch_pause(
         cause: Some(Cause::from(&why)),
         remedy: remedy
             .or_else(|| record.why_template_stops())
+            .or_else(|| {
+                record
+                    .is_paused_by_values()
+                    .then(|| problem::renew_values(record.id))
+            })
             .as_ref()
             .map(Problem::to_string),
     })
@@ -54,7 +59,8 @@ pub(crate) fn sentence(cause: PauseCause) -> Problem {
     match (cause.shown_rule(), why) {
         _ if cause.is_price_raised => problem::paused_by_price(),
         (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
-        (PauseRule::AudienceGone, _) => match cause.by_check {
+        (PauseRule::AudienceGone | PauseRule::ValuesChanged, _) => match cause.by_check {
+            Some(CheckPause::ValuesChanged(rows)) => problem::paused_by_values(rows),
             Some(CheckPause::Unclear(rows)) => problem::paused_by_unclear_cells(rows),
             Some(CheckPause::LostOutcomes(rows)) => problem::paused_by_lost_outcomes(rows),
             Some(CheckPause::LeftFilter) => problem::paused_by_filter(),

@@ -6,7 +6,7 @@
 
 use axum::extract::Request;
 use zajil_actors::batch::reading::{ListOrigin, RowReader};
-use zajil_actors::batch::{BatchRecord, Progress, Upload, UploadProgress};
+use zajil_actors::batch::{BatchRecord, Progress, UploadReport};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::{RowNumber, UploadResult};
 use zajil_lists::{Language, ListOptions};
@@ -22,25 +22,19 @@ use crate::error::Answer;
 use crate::lists::source::ListSource;
 use crate::lists::{list_options, show_refusals, show_refused_row};
 
-/// `before` is the progress at the beginning of the request.
-pub(super) fn show_upload_result(
-    call: &Context,
-    before: Progress,
-    upload: UploadProgress,
-    hidden: u64,
-    reader: RowReader,
-) -> UploadResult {
-    let UploadProgress {
-        progress,
-        first_refusals,
-        refusals,
-        ..
-    } = upload;
-    let progress = progress.without_withdrawn();
-    let overruled = progress
-        .overruled
-        .saturating_sub(before.without_withdrawn().overruled);
-    call.warn((overruled > 0).then(problem::rows_overruled));
+/// Returns the result of an upload or a copy, and gives the response its message and its warnings.
+pub(super) fn answer_upload(call: &Context, mut report: UploadReport, hidden: u64) -> UploadResult {
+    call.warn(std::mem::take(&mut report.warnings));
+    call.set_message(match report.upload.progress.accepted {
+        0 => "No recipients added",
+        _ => "Recipients uploaded",
+    });
+    show_upload_result(report, hidden)
+}
+
+pub(super) fn show_upload_result(report: UploadReport, hidden: u64) -> UploadResult {
+    let progress = report.upload.progress.without_withdrawn();
+    let first_refusals = report.upload.first_refusals.into_iter();
     UploadResult {
         rows_received: progress.rows_received,
         taken: progress.accepted,
@@ -48,14 +42,14 @@ pub(super) fn show_upload_result(
         duplicates: progress.duplicates,
         suppressed: progress.suppressed,
         not_in_filter: progress.not_in_filter,
-        uncompared: reader.only.uncompared().map(Into::into).collect(),
+        uncompared: report.uncompared.iter().map(Into::into).collect(),
         refused: progress.refused,
         hidden,
-        left_out: reader.tally.left_out + overruled,
-        consent_columns: reader.tally.read_columns(&reader.only),
-        empty_values: reader.empty_values,
-        first_refusals: first_refusals.into_iter().map(show_refused_row).collect(),
-        refusals: show_refusals(refusals),
+        left_out: report.left_out,
+        consent_columns: report.consent_columns,
+        empty_values: report.empty_values,
+        first_refusals: first_refusals.map(show_refused_row).collect(),
+        refusals: show_refusals(report.upload.refusals),
     }
 }
 
@@ -104,6 +98,7 @@ pub(super) async fn store_rows(
     request: Request,
 ) -> Answer<UploadResult> {
     let batch = find_record(call, id).await?;
+    batch.check_takes_uploads()?;
     let from_row = query.from_row.unwrap_or_default().0;
     let query = query.complete(call, &batch).await?;
     let mut reader = RowReader::for_batch(query.country, &batch.text);
@@ -128,12 +123,12 @@ pub(super) async fn store_rows(
         Box::pin(upload.append_rows(block))
             .await
             .map_err(|error| call.doubting(error))?;
-        report_rows(call, id, stored, &upload);
+        report_rows(call, id, before, upload.progress().progress);
     }
     let uploaded = upload.progress();
     let skipped = rows.min(stored.saturating_sub(from_row));
     call.warn(list.warnings());
-    call.warn(uploaded.notes.warnings().chain(reader.warnings()));
+    call.warn(reader.warnings());
     if let Some(summary) = &list.summary {
         let language = batch.text.list_language.as_deref();
         call.warn(summary.language_warning(language, query.country));
@@ -141,27 +136,13 @@ pub(super) async fn store_rows(
     call.warn(
         (skipped > 0).then(|| problem::rows_skipped(skipped, uploaded.progress.rows_received)),
     );
-    call.set_message(upload_message(&uploaded));
-    Ok(show_upload_result(
-        call,
-        before,
-        uploaded,
-        list.hidden(),
-        reader,
-    ))
+    let report = UploadReport::new(before, uploaded, reader, Vec::new());
+    Ok(answer_upload(call, report, list.hidden()))
 }
 
-/// Reports the rows that an upload has added to the number that the batch had `before`.
-pub(super) fn report_rows(caller: &Caller, batch: BatchId, before: u64, upload: &Upload) {
-    let received = upload.progress().progress.rows_received;
-    if received > before {
-        caller.changed(batch, Some(format!("{} rows", received - before)));
-    }
-}
-
-pub(super) const fn upload_message(upload: &UploadProgress) -> &'static str {
-    match upload.progress.accepted {
-        0 => "No recipients added",
-        _ => "Recipients uploaded",
+/// Reports the rows that an upload or a copy has added.
+pub(super) fn report_rows(caller: &Caller, batch: BatchId, before: Progress, after: Progress) {
+    if let rows @ 1.. = after.rows_received.saturating_sub(before.rows_received) {
+        caller.changed(batch, Some(format!("{rows} rows")));
     }
 }

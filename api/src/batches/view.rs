@@ -3,12 +3,14 @@
 use zajil_actors::batch::{BatchRecord, BatchView, PartWait, ZoneRows};
 use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{
-    AudienceCheck, AutoPauseRules, BatchDetail, BatchSummary, Exclusion, SendingHours, TimeZoneRows,
+    AudienceCheck, AutoPauseRules, BatchCopy, BatchDetail, BatchSummary, Exclusion, SendingHours,
+    TimeZoneRows,
 };
 use zajil_contract::causes::Cause;
 use zajil_contract::instances::{InstanceName, Rate};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::batch::BatchState;
+use zajil_model::batch::order::Start;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
@@ -16,6 +18,7 @@ use zajil_model::results::MessageResult;
 
 use super::results::{ButtonLabels, show_language_results};
 use super::troubles::{show_batch_pause, show_batch_wait, show_failed_rows};
+use super::upload::show_upload_result;
 use crate::cost::cost_of;
 use crate::state::ApiState;
 use crate::stats::{counts, show_instance_stats};
@@ -59,6 +62,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         replaced_by: record.replaced_by().map(|id| id.get()),
         exclude: Exclusion::of(&record.exclude),
         incomplete: record.is_incomplete(),
+        copy: show_copy(record),
         incomplete_audience: copying.and_then(Exclusion::of),
         unconfirmed: unconfirmed.as_ref().map(Problem::to_string),
         unconfirmed_cause: unconfirmed.as_ref().map(Cause::from),
@@ -118,6 +122,11 @@ pub(crate) async fn show_batch_detail(
             rows_processed: check.rows_processed,
             error: check.error.clone(),
         }),
+        copy_error: view.copy_error.as_ref().map(Cause::from),
+        copied: view
+            .copy_report
+            .as_deref()
+            .map(|report| Box::new(show_upload_result(report.clone(), 0))),
         pause: show_batch_pause(&view.record, advice),
         template_change: super::template::show_template_change(&view.record),
         waiting: view.waiting.iter().map(wait).collect(),
@@ -138,6 +147,20 @@ pub(crate) async fn show_batch_detail(
         deleted_instances,
         missing,
     }
+}
+
+/// An audience that was refused as a whole has left nothing to show.
+fn show_copy(record: &BatchRecord) -> Option<BatchCopy> {
+    let start = record.open_order().map(|order| order.start);
+    let failure = record
+        .copy_failure
+        .as_ref()
+        .filter(|_| record.copying.is_some());
+    (record.is_incomplete() || failure.is_some()).then(|| BatchCopy {
+        starts: start.is_some_and(|start| start != Start::Separate),
+        paused: start == Some(Start::Paused),
+        failure: failure.map(Cause::from),
+    })
 }
 
 /// Empty after a failed read: the request may have had its effect.

@@ -2,10 +2,14 @@
 
 use axum::body::{Body, to_bytes};
 use axum::response::{IntoResponse, Response};
+use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use zajil_actors::accept::KeyedError;
+use zajil_actors::batch::{BatchError, BatchRecord};
 use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
+use zajil_contract::batches::BatchDetail;
 use zajil_contract::route::BodyKind;
+use zajil_model::id::BatchId;
 use zajil_model::problem;
 
 use super::body::{ReceivedBody, RequestBody};
@@ -28,7 +32,80 @@ pub(crate) enum IdempotencyCheck {
     Replay(Response),
 }
 
+/// What a request that creates a batch has to do.
+pub(crate) enum Creation {
+    /// Create the batch, with this id if one is reserved for it.
+    New(Option<BatchId>),
+    /// An earlier request with the same key has created the batch, and was then interrupted.
+    Exists(BatchId),
+}
+
 impl Context {
+    /// Like [`run_once`](Self::run_once), for a request that creates a batch. The id of the batch is
+    /// stored under the key first, so that not even a crash lets a repetition create another.
+    pub(crate) async fn create_once<'a>(
+        &'a self,
+        create: impl FnOnce(Creation) -> BoxFuture<'a, Answer<BatchDetail>>,
+    ) -> Answer<Reply<BatchDetail>> {
+        let mut ticket = match self.check_idempotency().await? {
+            IdempotencyCheck::Replay(response) => return Ok(Reply::unchecked(response)),
+            IdempotencyCheck::New(Some(ticket)) => ticket,
+            IdempotencyCheck::New(None) => {
+                return Ok(create(Creation::New(None)).await?.into_reply(self));
+            }
+        };
+        match create(self.reserve_batch(&mut ticket).await?).await {
+            Ok(batch) => {
+                let response = batch.into_reply(self).into_response();
+                store(ticket, response).await.map(Reply::unchecked)
+            }
+            Err(error) if error.status().is_client_error() => {
+                Err(self.give_up(ticket, error).await?)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn reserve_batch(&self, ticket: &mut Ticket) -> Answer<Creation> {
+        if let Some(id) = ticket.reserved_batch() {
+            let exists = self.reserved_record(ticket).await?.is_some();
+            return Ok(if exists {
+                Creation::Exists(id)
+            } else {
+                Creation::New(Some(id))
+            });
+        }
+        // A node of 0.6 would take the reservation for a response.
+        if !self.is_upgraded().await {
+            return Ok(Creation::New(None));
+        }
+        let id = self.batches().new_id(None).await?;
+        ticket.reserve_batch(id).await?;
+        Ok(Creation::New(Some(id)))
+    }
+
+    /// Frees the key of a refused request, unless a request on another node has created its batch.
+    async fn give_up(&self, ticket: Ticket, refusal: ApiError) -> Answer<ApiError> {
+        let created = self.reserved_record(&ticket).await?;
+        if created
+            .is_some_and(|batch| batch.life.started_at.is_some() || !batch.life.state.is_ended())
+        {
+            return Ok(problem::idempotency_in_flight().into());
+        }
+        ticket.release().await?;
+        Ok(refusal)
+    }
+
+    async fn reserved_record(&self, ticket: &Ticket) -> Answer<Option<BatchRecord>> {
+        let Some(id) = ticket.reserved_batch() else {
+            return Ok(None);
+        };
+        match self.batches().record(self.account, id).await {
+            Err(BatchError::NotFound) => Ok(None),
+            found => Ok(Some(found?)),
+        }
+    }
+
     /// Runs `work`, and stores its response under the `Idempotency-Key`. A repeated request gets
     /// the stored response. Errors are not stored. So if the first request failed, a repeated one
     /// runs `work` again, even if the outcome of the first is unknown.

@@ -120,6 +120,17 @@ async fn run(
         }
         directory.note_asked_columns(account, &decided).await?;
     }
+    let changes = writer.contacts.changes();
+    let changed = changes
+        .columns()
+        .filter(|column| column.emptied + column.replaced > 0);
+    let renamed = (writer.counts.renamed > 0).then_some("name");
+    let changed = Vec::from_iter(changed.map(|column| column.name.as_str()).chain(renamed));
+    call.warn(
+        call.batches()
+            .warn_of_changed_columns(account, &changed)
+            .await?,
+    );
     finish(call, mode, import, reader, writer, &list)
 }
 

@@ -115,7 +115,7 @@ async fn has_given_way(api: &ApiState, record: &BatchRecord) -> Answer<bool> {
     if record.life.state != BatchState::Cancelled || record.life.started_at.is_some() {
         return Ok(false);
     }
-    if record.replaced_by().is_some() || record.retry_of.is_some() {
+    if record.replacement.is_some() || record.retry_of.is_some() {
         return Ok(true);
     }
     let provenance = api.batches().provenance(record.id).await?;

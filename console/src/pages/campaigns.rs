@@ -12,14 +12,14 @@ use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{
     AcceptBatchTemplate, BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest,
-    CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch,
-    StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
+    CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, RenewBatch,
+    ResumeBatch, SealBatch, StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
 };
 use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::BatchState;
+use zajil_contract::words::{BatchState, PauseRule};
 
 use super::drafts::Shelf;
 use super::rules;
@@ -108,6 +108,15 @@ pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
 /// A draft gets its start time only here, because it then sends without a further question.
 pub(crate) async fn start(visit: &Visit) -> Outcome {
     let shown = visit.form.number("people").as_u64();
+    // A campaign to an audience has all its rows, and only a sealed one can finish.
+    let api = Api {
+        idempotency_key: None,
+        ..visit.api()
+    };
+    let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
+    if batch.audience.is_some() && !batch.sealed {
+        api.get(SealBatch::call(batch.id)).await?;
+    }
     let Some(at) = visit.entered_time("start_at") else {
         let call = StartBatch::call(&visit.id, BatchStart::fields().max_people(shown));
         return match command(visit, call, "start").await {
@@ -149,6 +158,10 @@ pub(crate) async fn pause(visit: &Visit) -> Outcome {
 
 pub(crate) async fn resume(visit: &Visit) -> Outcome {
     command(visit, ResumeBatch::call(&visit.id), "resume").await
+}
+
+pub(crate) async fn renew(visit: &Visit) -> Outcome {
+    command(visit, RenewBatch::call(&visit.id), "start").await
 }
 
 pub(crate) async fn accept_template(visit: &Visit) -> Outcome {
@@ -194,6 +207,8 @@ fn changeable_settings(batch: &BatchSummary) -> String {
 pub(super) fn shown_state(batch: &BatchSummary) -> &str {
     match (&batch.state, batch.retry_of) {
         _ if is_start_refused(batch) => "start_refused",
+        (BatchState::Draft, _) if is_paused_copy(batch) => "paused",
+        (BatchState::Draft, _) if is_copying(batch) => "preparing",
         (_, Some(_)) if is_scheduled(batch) => "retry_scheduled",
         _ if is_scheduled(batch) => "scheduled",
         (BatchState::Draft, Some(_)) => "retry_draft",
@@ -269,6 +284,30 @@ fn earliest_start(visit: &Visit, batch: &BatchSummary) -> Option<String> {
 /// To the API, a campaign that waits for its start time is a draft.
 fn is_scheduled(batch: &BatchSummary) -> bool {
     batch.state == BatchState::Draft && batch.start_at.is_some()
+}
+
+fn is_copying(batch: &BatchSummary) -> bool {
+    batch
+        .copy
+        .as_ref()
+        .is_some_and(|copy| copy.failure.is_none())
+}
+
+fn is_paused_copy(batch: &BatchSummary) -> bool {
+    batch.copy.as_ref().is_some_and(|copy| copy.paused)
+}
+
+/// Whether a draft sends as soon as it has its rows.
+fn starts_after_copy(batch: &BatchSummary) -> bool {
+    batch.start_at.is_none() && batch.copy.as_ref().is_some_and(|copy| copy.starts)
+}
+
+fn has_old_values(campaign: &BatchDetail) -> bool {
+    let rule = campaign
+        .pause
+        .as_ref()
+        .and_then(|pause| pause.rule.as_ref());
+    rule == Some(&PauseRule::ValuesChanged)
 }
 
 fn is_start_refused(batch: &BatchSummary) -> bool {

@@ -119,6 +119,8 @@ pub(crate) async fn copy(visit: &Visit) -> Outcome {
     let mut message = Step::Message.form(&draft);
     message.set("name", origin::name_of_copy(visit, &name(visit, &draft)));
     draft.forms.extend([Step::Message.entry(&message)]);
+    // The copy of an edit is a campaign of its own.
+    draft.forms.remove(edit::EDITED);
     let new = NewDraft::fields().forms(draft.forms).list_of(draft.id);
     let copy = visit.api().get(CreateDraft::call(new)).await?;
     visit.redirect(&Step::Message.address(&copy))
@@ -137,6 +139,11 @@ impl<'a> Shelf<'a> {
             drafts = visit.api().get(ListDrafts::call()).await?;
         }
         Ok(Self { visit, drafts })
+    }
+
+    /// Whether a draft has changes to a campaign, which is in the list, too.
+    fn is_edit(draft: &Draft) -> bool {
+        edit::Edited::of(draft).is_some()
     }
 
     pub(crate) fn is_empty(&self) -> bool {

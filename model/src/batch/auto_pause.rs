@@ -51,8 +51,9 @@ crate::listed_enum! {
         Restriction => "on_restriction",
         /// Never stored: see [`PauseCause::is_template_edited`].
         TemplateEdited => "template_edited",
-        /// Never stored either.
+        /// Neither this rule nor the next is stored: see [`PauseCause::by_check`].
         AudienceGone => "audience_gone",
+        ValuesChanged => "values_changed",
     }
 }
 
@@ -93,6 +94,8 @@ impl PauseCause {
     pub const fn shown_rule(self) -> PauseRule {
         if self.is_template_edited {
             PauseRule::TemplateEdited
+        } else if matches!(self.by_check, Some(CheckPause::ValuesChanged(_))) {
+            PauseRule::ValuesChanged
         } else if self.by_check.is_some() {
             PauseRule::AudienceGone
         } else {

@@ -58,6 +58,9 @@ pub enum CheckPause {
     Unclear(u64),
     /// Retention may have deleted the outcomes for which this many recipients were chosen.
     LostOutcomes(u64),
+    /// Nothing has left yet, and this many contacts would get another message by the values that
+    /// they have now. Stored from format 7 on.
+    ValuesChanged(u64),
 }
 
 /// The waiting rows of a batch, and what a check would do with them.
@@ -71,6 +74,8 @@ pub struct CheckCounts {
     /// Rows of people who were not found in an earlier batch that has lost rows.
     pub lost_outcomes: u64,
     pub recipients: u64,
+    /// Those of the recipients whose message has values that their contact no longer has.
+    pub outdated: u64,
 }
 
 /// What a check has found out about a person. Of two findings, the later one in this list counts.
@@ -149,10 +154,18 @@ impl Batch {
         self.state == BatchState::Running && !self.checked_at.is_some_and(is_recent)
     }
 
+    /// Old values are a reason to pause until the sender has renewed them, or resumed the batch.
+    pub const fn pause_by_check(&self, rows: CheckCounts) -> Option<CheckPause> {
+        match self.pause_for_people(rows) {
+            None if rows.outdated > 0 => Some(CheckPause::ValuesChanged(rows.outdated)),
+            pause => pause,
+        }
+    }
+
     /// A check pauses the batch if it cannot judge somebody. It also does if nobody would be left,
     /// mostly because of changed contacts, which is more often a mistake than their wish. The check
     /// after the resume skips the rows, so that the pause can end.
-    pub const fn pause_by_check(&self, rows: CheckCounts) -> Option<CheckPause> {
+    const fn pause_for_people(&self, rows: CheckCounts) -> Option<CheckPause> {
         if self.was_paused_by_check {
             None
         } else if rows.unclear > 0 {
@@ -203,8 +216,9 @@ impl Batch {
         self.was_paused_by_check = checked.pause.is_some() && !self.is_counting();
         if self.is_counting() {
             self.enter(BatchState::Running);
-            self.started_at = Some(now);
+            (self.started_at, self.awaits_first_check) = (Some(now), true);
         }
+        self.awaits_first_check &= checked.pause.is_some();
         self.checked_at = checked.pause.is_none().then_some(checked.began_at);
         self.revision += 1;
         CommandEffect::Changed

@@ -44,6 +44,11 @@ pub struct UsageError(pub String);
 #[error("{0}")]
 pub struct NotFound(pub String);
 
+/// The node has accepted a request, and refused it later.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Refused(pub String);
+
 impl Failure {
     pub fn of(error: &anyhow::Error) -> Self {
         if error.is::<Unfinished>() {
@@ -52,6 +57,8 @@ impl Failure {
             error.failure()
         } else if error.is::<NotFound>() {
             Self::NotFound
+        } else if error.is::<Refused>() {
+            Self::Refused
         } else if error.is::<NoNode>() {
             Self::Unavailable
         } else if error.is::<UsageError>() || error.is::<ConfigErrors>() {

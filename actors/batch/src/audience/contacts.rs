@@ -31,6 +31,8 @@ pub(super) struct GroupSource<'a> {
     members: ContactScan<'a>,
     header: ContactHeader,
     ahead: vec::IntoIter<Contact>,
+    /// The id of the last contact that has become a row.
+    pub(super) last_read: u64,
 }
 
 impl Batches {
@@ -85,6 +87,7 @@ impl<'a> GroupSource<'a> {
             members,
             header,
             ahead: vec::IntoIter::default(),
+            last_read: 0,
         }
     }
 
@@ -100,7 +103,7 @@ impl<'a> GroupSource<'a> {
         while bytes < BLOCK_BYTES
             && let Some(contact) = self.ahead.next()
         {
-            read += 1;
+            (read, self.last_read) = (read + 1, contact.id.get());
             if takes(&contact, &self.header.names) {
                 let row = self.header.row(&contact);
                 let sizes = row

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::batch::check::{CheckCounts, Standing};
 use zajil_model::column::Filter;
@@ -16,6 +16,7 @@ use zajil_model::refusal::Reason;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries};
 
 use super::Check;
+use crate::outdated::hash_of_values;
 use crate::people::Person;
 use crate::{AudienceReader, BLOCK_ROWS, BatchError, ContactTest, UploadRow};
 
@@ -25,6 +26,10 @@ pub(super) struct Findings {
     pub(super) rows: BTreeMap<InstanceId, Vec<WaitingRow>>,
     /// What the check has found out about each person, by [`Person::key`].
     pub(super) people: FxHashMap<u64, Standing>,
+    /// In a first check: the [values](hash_of_values) in the message of each contact.
+    pub(super) values: FxHashMap<Phone, u64>,
+    /// The contacts who would get another message now.
+    pub(super) outdated: FxHashSet<Phone>,
     /// Whether retention has deleted rows of a source, in an audience that people can leave.
     has_lost_outcomes: bool,
 }
@@ -68,7 +73,11 @@ impl Findings {
         for row in self.all_rows() {
             counts.waiting += 1;
             match self.reason_to_skip(row) {
-                None => counts.recipients += 1,
+                None => {
+                    counts.recipients += 1;
+                    let is_outdated = row.phone.is_some_and(|phone| self.outdated.contains(&phone));
+                    counts.outdated += u64::from(is_outdated);
+                }
                 Some(_) if self.people[&row.person] == Standing::Unclear => counts.unclear += 1,
                 Some(Reason::LeftGroup) => counts.left_groups += 1,
                 Some(Reason::NotInFilter) => counts.left_filter += 1,
@@ -135,6 +144,17 @@ impl Check {
         self.record.life.is_counting() && self.record.adds_new_members()
     }
 
+    /// A node of version 0.6 could not read the pause that old values cause.
+    async fn compares_values(&self) -> Result<bool, BatchError> {
+        let (batches, record) = (&self.batches, &self.record);
+        if !record.pauses_for_old_values() || !batches.0.ports.orders.is_upgraded().await {
+            return Ok(false);
+        }
+        let header = batches.contact_header(record.account, &[]).await?;
+        let names = Vec::from_iter(header.names.iter().map(String::as_str));
+        Ok(!record.used_columns(&names).is_empty())
+    }
+
     /// Leaves out erased people, whose rows are cancelled at their turn.
     async fn read_waiting_rows(&self) -> Result<Findings, BatchError> {
         let (record, queries) = (&*self.record, self.batches.shown());
@@ -147,7 +167,7 @@ impl Check {
         let judged = [SourceKind::Group, SourceKind::Batch]
             .map(|kind| Some(kind).filter(|_| record.is_checked() && audience.can_lose(kind)));
         let mut request = ListRequest::new(filter, None, BLOCK_ROWS);
-        let mut findings = Findings::default();
+        let (mut findings, compares) = (Findings::default(), self.compares_values().await?);
         loop {
             let mut page = queries.list(request.clone()).await?;
             self.note_progress(page.messages.len());
@@ -164,6 +184,10 @@ impl Check {
                 findings.people.insert(person.key(), Standing::Absent);
                 if !row.state.status.is_settled() {
                     let message = row.message();
+                    let is_of_contact = message.copied_from == Some(SourceKind::Group) && message.copy_of.is_none();
+                    if let Some(phone) = message.recipient.phone().filter(|_| compares && is_of_contact) {
+                        findings.values.insert(phone, hash_of_values(&message.payload));
+                    }
                     findings
                         .rows
                         .entry(row.chunk.instance)

@@ -12,6 +12,8 @@ use zajil_model::column::{ConsentColumn, Filter, Fit};
 use super::Check;
 use super::findings::Findings;
 use crate::audience::contacts::ContactHeader;
+use crate::outdated::hash_of_values;
+use crate::wording::Filler;
 use crate::{BLOCK_ROWS, BatchError, BatchRecord, Wording};
 
 /// The rules by which a batch takes a contact that is in its filter.
@@ -74,6 +76,7 @@ impl Check {
         let (directory, account) = (&self.batches.0.ports.directory, self.record.account);
         for group in groups {
             let rules = self.member_rules().await?;
+            let mut filler = Filler::new(&rules.wording, &self.record.text.variables);
             let mut members = directory.scan_contacts(account, *group, None).await?;
             while let contacts @ [_, ..] = &members.next_page(BLOCK_ROWS).await?[..] {
                 self.note_progress(contacts.len());
@@ -83,6 +86,12 @@ impl Check {
                     let is_known = findings.note(&person, Standing::NotInFilter);
                     if !is_known && !seeks_new_members {
                         continue;
+                    }
+                    if let Some(values) = findings.values.remove(&contact.phone) {
+                        let current = filler.payload(&rules.header.row(contact).variables);
+                        if !current.is_ok_and(|payload| hash_of_values(&payload) == values) {
+                            findings.outdated.insert(contact.phone);
+                        }
                     }
                     let fits = filters
                         .iter_mut()

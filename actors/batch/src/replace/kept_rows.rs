@@ -1,11 +1,15 @@
 //! Reads the rows that a replacement takes from the batch that it replaces, with their columns.
+//! The rows of contacts get the values that those contacts have now.
 
-use zajil_model::batch::audience::SourceKind;
-use zajil_model::id::BatchId;
+use zajil_model::batch::audience::{AudienceMode, SourceKind};
+use zajil_model::batch::order::Kept;
+use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Payload;
 use zajil_tasks::boxed;
 
+use crate::audience::contacts::ContactHeader;
 use crate::audience::copied;
+use crate::list_order::Cursor;
 use crate::wording::Filler;
 use crate::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, CellReader, Cells, Gaps, ListOrder,
@@ -13,9 +17,14 @@ use crate::{
 };
 
 #[derive(Debug)]
-pub struct KeptRows {
+pub(crate) struct KeptRows {
+    batches: Batches,
+    account: AccountId,
     batch: BatchId,
     messages: ListOrder,
+    pub(crate) cursor: Cursor,
+    /// `None` if the rows of contacts keep their values.
+    header: Option<ContactHeader>,
     cells: CellReader,
     /// The text of the old batch, and its default values.
     wording: Wording,
@@ -24,20 +33,25 @@ pub struct KeptRows {
 }
 
 impl Batches {
-    /// Reads the waiting rows that came from lists, and with `keeps_groups` also those from groups.
     #[boxed]
-    pub async fn kept_rows(
+    pub(crate) async fn kept_rows(
         &self,
-        old: &BatchRecord,
-        keeps_groups: bool,
+        new: &BatchRecord,
+        kept: Kept,
     ) -> Result<Box<KeptRows>, BatchError> {
+        let old = &self.record(new.account, kept.batch).await?;
+        let header = self.contact_header(new.account, &new.text.variables).await?;
         Ok(Box::new(KeptRows {
+            batches: self.clone(),
+            account: old.account,
             batch: old.id,
+            cursor: Cursor::default(),
+            header: (new.rules.audience_mode != AudienceMode::Fixed).then_some(header),
             cells: self.cells(old).await?,
             messages: self.in_list_order(old),
             wording: Wording::parse(&old.text),
             defaults: old.text.variables.clone(),
-            keeps_groups,
+            keeps_groups: kept.with_groups,
         }))
     }
 }
@@ -53,6 +67,9 @@ impl KeptRows {
             && bytes < BLOCK_BYTES
             && let Some(record) = self.messages.next().await?
         {
+            if !self.cursor.pass(&record) {
+                continue;
+            }
             let (message, from) = (record.message(), record.message().copied_from);
             let is_kept = from.is_none_or(|kind| kind == SourceKind::Group && self.keeps_groups);
             // The rows of an attempt are chosen again, whatever their original came from.
@@ -81,7 +98,28 @@ impl KeptRows {
             bytes += message.size_bytes() + sizes.sum::<usize>();
             block.push(copied(row, record.stored_since(), from));
         }
+        self.renew(&mut block).await?;
         Ok(block)
+    }
+
+    /// The row of a deleted contact stays as it is, and the check at the start skips it.
+    async fn renew(&self, block: &mut [UploadRow]) -> Result<(), BatchError> {
+        let Some(header) = &self.header else {
+            return Ok(());
+        };
+        let of_groups = block.iter_mut().filter(|row| row.source.copied_from.is_some());
+        let (phones, rows): (Vec<_>, Vec<_>) = of_groups
+            .flat_map(|copy| &mut copy.row)
+            .filter_map(|row| Some((row.recipient.phone()?, row)))
+            .unzip();
+        let directory = &self.batches.0.ports.directory;
+        let contacts = directory.contacts_by_phone(self.account, phones).await?;
+        for (row, contact) in rows.into_iter().zip(contacts) {
+            if let Some(contact) = contact {
+                row.variables = header.row(&contact).variables;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -29,6 +29,8 @@ pub struct RetryPlan {
     pub waiting: Option<(u64, Timestamp)>,
     /// A retry whose rows are not all copied. It keeps its own choices.
     pub interrupted: Option<Box<BatchRecord>>,
+    /// The id that is reserved for the retry, if any.
+    pub id: Option<BatchId>,
     pub(super) source: Box<BatchRecord>,
     pub(super) senders: Vec<Sender>,
     pub start_at: Option<Timestamp>,
@@ -96,6 +98,7 @@ impl Batches {
             not_before: AT_ONCE,
             waiting: None,
             interrupted: None,
+            id: None,
             selection: Selection {
                 endings: request.endings,
                 ended_by: now,

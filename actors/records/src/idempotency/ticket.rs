@@ -1,8 +1,10 @@
 //! Permission to execute a request with an idempotency key.
 
 use zajil_actors_runtime::ids::ReservedIds;
-use zajil_actors_runtime::rows::encode;
+use zajil_actors_runtime::rows::{decode, encode};
+use zajil_model::id::BatchId;
 use zajil_storage::StoreError;
+use zajil_storage::idempotency::RESPONSE_TTL;
 use zajil_tasks::boxed;
 
 use super::replace::ReplaceStoredResponse;
@@ -37,7 +39,11 @@ impl Ticket {
         body: &[u8],
     ) -> Result<(), IdempotencyError> {
         let promise = CheckReservation::of(reserved);
-        self.write(Some(promise), status, body).await?;
+        let response = StoredResponse {
+            promise: Some(promise),
+            ..self.response(status, body)?
+        };
+        self.write(&response).await?;
         self.promised = true;
         Ok(())
     }
@@ -51,34 +57,53 @@ impl Ticket {
         if self.promised {
             return Ok(());
         }
-        self.write(None, status, body).await
+        let response = self.response(status, body)?;
+        self.write(&response).await
+    }
+
+    /// Returns the batch that an earlier request with this key has begun to create.
+    pub fn reserved_batch(&self) -> Option<BatchId> {
+        let before: StoredResponse = decode("idempotency key", self.before.as_ref()?).ok()?;
+        let is_valid = before.at + RESPONSE_TTL > self.key_lock.inner.clock.now();
+        before.creates.filter(|_| is_valid)
+    }
+
+    /// Stores the id of a batch *before* the batch is created. So a request that is repeated after a
+    /// crash finds that batch, instead of creating another.
+    #[boxed]
+    pub async fn reserve_batch(&mut self, id: BatchId) -> Result<(), IdempotencyError> {
+        let response = StoredResponse {
+            creates: Some(id),
+            ..self.response(0, b"")?
+        };
+        self.write(&response).await
     }
 
     /// Releases the key after a response other than 2xx, because nothing was done. Call this also
     /// if the append after [`store_pending`](Self::store_pending) was refused.
     pub async fn release(self) -> Result<(), IdempotencyError> {
-        if self.promised {
+        if self.promised || self.reserved_batch().is_some() {
             self.replace(Vec::new()).await?;
         }
         Ok(())
     }
 
-    async fn write(
-        &mut self,
-        promise: Option<CheckReservation>,
-        status: u16,
-        body: &[u8],
-    ) -> Result<(), IdempotencyError> {
+    fn response(&self, status: u16, body: &[u8]) -> Result<StoredResponse, StoreError> {
         let body = std::str::from_utf8(body)
             .map_err(|_| StoreError::Invalid("a stored response must be text".into()))?;
-        let response = encode(&StoredResponse {
+        Ok(StoredResponse {
             body_hash: self.body,
             at: self.key_lock.inner.clock.now(),
-            promise,
+            promise: None,
+            creates: None,
             is_separate: true,
             status,
             body: body.to_owned(),
-        });
+        })
+    }
+
+    async fn write(&mut self, response: &StoredResponse) -> Result<(), IdempotencyError> {
+        let response = encode(response);
         if !self.replace(response.clone()).await? {
             return Err(IdempotencyError::Lost);
         }

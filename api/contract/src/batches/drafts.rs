@@ -13,7 +13,7 @@ use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 
 use super::new_batch::read_new_batch;
-use super::{Audience, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
+use super::{Audience, BatchDetail, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
 use crate::json::JsonValue;
 use crate::lists::{EqualRefusals, IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::route::Access::User;
@@ -140,6 +140,24 @@ routes! {
         reference: "Batches" [201 = "The messages are stored durably."],
     }
 
+    /// Sends or schedules the campaign of a draft.
+    ///
+    /// Zajil copies the recipients in the background, seals the batch and starts it. A draft becomes
+    /// only one batch, however often this is called.
+    StartDraft {
+        start_draft: POST "/drafts/{id}/start",
+        access: User(Sender),
+        class: NoTimeout,
+        adds_data: true,
+        audit: BatchCreated,
+        path: [id: BatchId = ID],
+        body: DraftStart,
+        read_with: read_draft_start,
+        returns: BatchDetail,
+        message: "Batch created successfully",
+        reference: "Batches" [201 = "The batch of the draft."],
+    }
+
     /// Uploads the list of a draft to a batch.
     AddDraftRows {
         add_draft_rows: POST "/drafts/{id}/rows",
@@ -241,7 +259,7 @@ request_body! {
         forms: Option<Parameters>,
         /// Id of a draft whose list it gets.
         list_of: Option<i64>,
-        /// Id of a batch that has not begun, and whose place the draft takes. Cancel that batch.
+        /// Id of a batch that has not begun, and that is edited in this draft.
         reopens: Option<i64>,
     }
 }
@@ -277,6 +295,10 @@ request_body! {
         worksheet: Option<Text<1, MAX_NAME>>,
         /// Whether hidden and filtered rows are read, too.
         with_hidden_rows: Option<bool>,
+        /// Id of the batch whose place the campaign takes. It must not have begun.
+        replaces: Option<i64>,
+        /// With `replaces`: whether the campaign goes to the same people, in place of the list.
+        same_people: Option<bool>,
         /// Whether to stop after the first 1,000 rows that have a message.
         quick: Option<bool>,
         /// Columns of an audience for which a filter is being chosen. The preview has their values,
@@ -315,5 +337,30 @@ fn read_draft_trial(form: &mut ObjectReader<'_, '_>) -> DraftTrial {
     DraftTrial {
         batch,
         ..DraftTrial::read(form)
+    }
+}
+
+request_body! {
+    /// The campaign that a draft becomes.
+    #[schema(example = json!({
+        "campaign": { "batch": { "name": "Autumn", "instance": "my-instance", "content": "Hello" } },
+    }))]
+    pub struct DraftStart {
+        /// As in the preview of the draft. Without a `start_at`, the batch starts at once.
+        #[schema(required)]
+        campaign: Option<DraftTrial>,
+        /// The start gets 409 unless the draft still has this revision.
+        revision: Option<i64>,
+    }
+}
+
+fn read_draft_start(form: &mut ObjectReader<'_, '_>) -> DraftStart {
+    if !form.has("campaign") {
+        form.error("campaign", problem::required());
+    }
+    let campaign = form.nested("campaign", read_draft_trial);
+    DraftStart {
+        campaign,
+        ..DraftStart::read(form)
     }
 }

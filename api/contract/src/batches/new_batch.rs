@@ -107,6 +107,12 @@ request_body! {
         /// People whose rows are skipped, in all lists and audiences of the batch. Groups need the
         /// permission `manage_contacts`.
         exclude: Setting<Audience>,
+        /// All recipients of the batch. Zajil copies them in the background, and then seals the
+        /// batch. It needs the permission `manage_contacts`.
+        audience: Setting<Audience>,
+        /// With `audience`: whether the batch starts as soon as its recipients are copied. Default:
+        /// false.
+        start_now: Option<bool>,
     }
 }
 
@@ -154,7 +160,14 @@ pub fn check_new_batch(body: &mut NewBatch, report: &mut ValidationReport, now: 
 /// Reads a new batch, and refuses the fields that would be ignored with a wrong result.
 pub(super) fn read_new_batch(form: &mut ObjectReader<'_, '_>) -> NewBatch {
     refuse_ambiguity(form);
+    let (has_audience, has_time) = (form.has("audience"), form.has("start_at"));
     let body = NewBatch::read(form);
+    if body.start_now == Some(true) && has_time {
+        form.error("start_now", problem::beside("start_at"));
+    }
+    if body.start_now == Some(true) && !has_audience {
+        form.error("audience", problem::required_with_start());
+    }
     form.reject_unsupported();
     form.refuse_other_times("start_at");
     form.refuse_similar(super::meant_by);

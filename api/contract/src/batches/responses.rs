@@ -10,6 +10,7 @@ use super::{
 use crate::causes::Cause;
 use crate::channel_templates::TemplateComponents;
 use crate::instances::{InstanceName, Rate};
+use crate::lists::UploadResult;
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
 use crate::words::{AudienceMode, BatchState, DateOrder, Duplicates, OnAmbiguous};
@@ -48,7 +49,7 @@ pub struct BatchContent {
     pub is_from_console: bool,
     /// Name of the file from which the console took its rows.
     pub list_name: Option<String>,
-    /// Id of the draft of the console that has taken its place.
+    /// Id of the draft of the console in which it is edited.
     pub reopened_as: Option<u64>,
     /// Until the batch begins: its cost if all rows are delivered. Above 20,000 rows, the countries
     /// are those of a sample.
@@ -131,12 +132,26 @@ pub struct BatchSummary {
     pub replaced_by: Option<u64>,
     /// People whose rows are skipped.
     pub exclude: Option<Exclusion>,
-    /// Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
-    /// started or sealed. If the request was interrupted, repeat it.
+    /// Whether its rows are not all copied. The batch then cannot be started or sealed.
     #[serde(default)]
     pub incomplete: bool,
-    /// The audience that is not wholly copied. To add it again, leave out a list that is empty.
+    /// The audience that is not wholly copied.
     pub incomplete_audience: Option<Exclusion>,
+    /// Set while Zajil copies its rows, and if that has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy: Option<BatchCopy>,
+}
+
+/// The copy of an audience, of a stored list or of the rows of a retry. `rows_received` shows its
+/// progress.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct BatchCopy {
+    /// Whether the batch starts when the copy is done: at once, or at its `start_at`.
+    pub starts: bool,
+    /// Whether it was paused during the copy. It then sends nothing until it is resumed.
+    pub paused: bool,
+    /// Why the copy has ended without all rows.
+    pub failure: Option<Cause>,
 }
 
 /// A batch with its progress.
@@ -180,6 +195,13 @@ pub struct BatchDetail {
     pub expires_at: Option<ApiTime>,
     /// Set while the batch checks who still belongs to its audience.
     pub audience_check: Option<AudienceCheck>,
+    /// Why the last attempt to copy its rows has failed. The copy goes on by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_error: Option<Cause>,
+    /// For ten minutes after the `audience` of a new batch was copied: the result of the copy. The
+    /// response then has its warnings, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied: Option<Box<UploadResult>>,
     /// Why the batch is paused.
     pub pause: Option<BatchPause>,
     /// Set while an edit of the template keeps the batch from sending.

@@ -93,7 +93,8 @@ routes! {
 
     /// Pauses a batch.
     ///
-    /// After a 200 response, no further messages of the batch are sent until it is resumed.
+    /// After a 200 response, no further messages of the batch are sent until it is resumed. A
+    /// draft that starts after its copy can be paused, too.
     PauseBatch {
         pause_batch: POST "/batches/{id}/pause",
         access: KeyOrUser(Grant::SEND, Sender),
@@ -145,11 +146,8 @@ routes! {
 
     /// Adds groups of contacts and rows of earlier batches as rows.
     ///
-    /// Rows of batches bring their columns. Contacts have the columns `name` and `label`.
-    ///
     /// It also needs the permission `manage_contacts`. The batch keeps the audience, and skips
-    /// people who have left it before their turn.
-    /// If the request is interrupted, repeat it: people who have a row count as duplicates.
+    /// people who have left it before their turn. If the request is interrupted, the copy goes on.
     AddBatchAudience {
         add_batch_audience: POST "/batches/{id}/audience",
         access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
@@ -178,12 +176,14 @@ routes! {
         reference: "Batches" [200 = "The preview."],
     }
 
-    /// Creates a batch as a draft.
+    /// Creates a batch.
     ///
-    /// Upload its recipients, then start it.
+    /// With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals
+    /// the batch and starts it. Otherwise, upload its recipients, and then start it.
     CreateBatch {
         create_batch: POST "/batches",
         access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
         adds_data: true,
         audit: BatchCreated,
         body: NewBatch,
@@ -210,7 +210,7 @@ routes! {
     /// Makes a new draft of the rows that can be sent again.
     ///
     /// The batch must have ended. Start the draft to send its rows. No row is taken twice, and none
-    /// that the person may have got. If the request is interrupted, repeat it.
+    /// that the person may have got. If the request is interrupted, the copy goes on.
     RetryBatch {
         retry_batch: POST "/batches/{id}/retry",
         access: KeyOrUser(Grant::SEND, Sender),
@@ -288,6 +288,22 @@ routes! {
         path: [id: BatchId],
         body: BatchReplacement,
         read_with: read_replacement,
+        returns: BatchDetail,
+        message: "Batch replaced successfully",
+        reference: "Batches" [201 = "The new batch."],
+    }
+
+    /// Gives a batch the current values of its contacts.
+    ///
+    /// A new batch with the same people takes its place. If the batch was paused at its start
+    /// because of old values, the new one starts. A draft keeps its start time.
+    RenewBatch {
+        renew_batch: POST "/batches/{id}/renew",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        adds_data: true,
+        audit: BatchUpdated,
+        path: [id: BatchId],
         returns: BatchDetail,
         message: "Batch replaced successfully",
         reference: "Batches" [201 = "The new batch."],

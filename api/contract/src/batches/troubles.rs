@@ -15,7 +15,7 @@ pub struct BatchPause {
     pub by: PausedBy,
     /// Start of the pause.
     pub since: ApiTime,
-    /// The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, or
+    /// The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, `values_changed`, or
     /// a field of `auto_pause`.
     pub rule: Option<PauseRule>,
     /// Reason of the most frequent failure that the rule counted, or of the restriction.

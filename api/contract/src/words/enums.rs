@@ -59,6 +59,7 @@ words! {
     PauseCause: instance::PauseCause { AwaitsHistory, OtherNumber, UnconfirmedNumber }
     PauseRule: batch::auto_pause::PauseRule {
         SameFailure, Failed, Limited, OptOuts, Restriction, TemplateEdited, AudienceGone,
+        ValuesChanged,
     }
     Permission: access::Permission {
         SendMessage, ReadMessages, ManageInstances, ManageContacts, ManageTemplates, ManageWebhooks,

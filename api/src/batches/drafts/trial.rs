@@ -1,5 +1,6 @@
 //! Routes that try a draft out: its preview, and a test message.
 
+use zajil_actors::batch::Recipients;
 use zajil_actors::drafts::DraftRecord;
 use zajil_contract::batches::TestMessage;
 use zajil_contract::batches::drafts::{DraftPreview, DraftTrial, PreviewDraft, TestDraft};
@@ -8,10 +9,10 @@ use zajil_lists::ListOptions;
 use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::problem;
 
+use super::start::find_campaign;
 use super::{find, list};
 use crate::auth::Caller;
 use crate::batches::audience::try_audience;
-use crate::batches::create::complete_batch;
 use crate::batches::preview::{Extent, Reading, Trial, try_list};
 use crate::batches::test_send::{read_recipients, send_test};
 use crate::call::{Call, IdempotencyCheck, Reply};
@@ -77,20 +78,23 @@ async fn try_draft(
     body: DraftTrial,
     report: ValidationReport,
 ) -> Answer<Trial> {
-    let last_attempt = body.recipients.map(|_| caller.now() + MAX_BATCH_AGE);
-    let new = complete_batch(caller, body.batch.unwrap_or_default(), report, last_attempt);
-    let (new, warnings) = Box::pin(new).await?;
+    let last_attempt = body
+        .recipients
+        .as_ref()
+        .map(|_| caller.now() + MAX_BATCH_AGE);
     let extent = match body.quick {
         Some(true) if last_attempt.is_some() => Extent::Samples,
         Some(true) => Extent::Quick,
         _ => Extent::All,
     };
-    if let Some(audience) = body.audience {
-        return Box::pin(try_audience(caller, new, warnings, audience, extent)).await;
-    }
+    let (request, warnings) =
+        Box::pin(find_campaign(caller, draft, (body, report), last_attempt)).await?;
+    let Recipients::List(stored) = request.recipients else {
+        return Box::pin(try_audience(caller, request, warnings, extent)).await;
+    };
     let options = ListOptions {
-        worksheet: body.worksheet.map(|name| name.0),
-        includes_hidden_rows: body.with_hidden_rows == Some(true),
+        worksheet: stored.worksheet,
+        includes_hidden_rows: stored.includes_hidden_rows,
         ..ListOptions::default()
     };
     let file = list::read(caller, draft).await?;
@@ -99,5 +103,5 @@ async fn try_draft(
         extent,
         origin: list::origin(caller, draft).await?,
     };
-    Box::pin(try_list(caller, new, warnings, file, reading)).await
+    Box::pin(try_list(caller, request.batch, warnings, file, reading)).await
 }

@@ -52,6 +52,7 @@ impl About {
             (name, _) => vec![Source {
                 name: name
                     .as_deref()
+                    .filter(|name| !name.is_empty())
                     .unwrap_or(visit.translate("Uploaded list"))
                     .to_owned(),
                 link: String::new(),

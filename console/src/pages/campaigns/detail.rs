@@ -13,8 +13,8 @@ use super::about::About;
 use super::people::button_label;
 use super::retry::retries_to_repeat;
 use super::{
-    earliest_start, has_deleted_group, is_scheduled, people_to_start, shown_cost, shown_state,
-    shown_time,
+    earliest_start, has_deleted_group, has_old_values, is_copying, is_paused_copy, is_scheduled,
+    people_to_start, shown_cost, shown_state, shown_time, starts_after_copy,
 };
 use crate::failure::{Failure, Outcome};
 use crate::pages::rules::Rules;

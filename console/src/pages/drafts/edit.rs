@@ -1,10 +1,8 @@
-//! Turns a campaign that has not begun into a draft again, so that all its steps can be changed.
-//!
-//! The rows of a batch are stored with their texts, so the batch is cancelled, and the draft later
-//! becomes a new one. The list of campaigns does not show the cancelled batch.
+//! Opens a campaign that has not begun in the steps of a draft. When that draft is sent, the engine
+//! replaces the campaign with it.
 
 use zajil_contract::batches::drafts::{CreateDraft, Draft, GetDraft, NewDraft};
-use zajil_contract::batches::{BatchChange, CancelBatch, GetBatch, GetBatchContent, UpdateBatch};
+use zajil_contract::batches::{BatchChange, GetBatch, GetBatchContent, UpdateBatch};
 use zajil_contract::words::BatchState;
 
 use super::{Step, origin, saved_text};
@@ -14,9 +12,9 @@ use crate::form::Form;
 use crate::visit::Visit;
 
 /// The entry in which such a draft names its batch, and the file from which that took its rows.
-const EDITED: &str = "edited";
+pub(super) const EDITED: &str = "edited";
 
-/// The batch whose place a draft has taken.
+/// The batch that a draft replaces.
 pub(super) struct Edited {
     pub(super) batch_id: u64,
     /// `None` if the batch had an audience and no list.
@@ -56,35 +54,15 @@ pub(crate) async fn reopen(visit: &Visit) -> Outcome {
             .id
         }
     };
-    withdraw(visit, batch.id).await?;
+    // The old text must not leave while somebody corrects it.
+    if batch.start_at.is_some() {
+        let change = BatchChange::fields().start_at(None::<&str>);
+        api.get(UpdateBatch::call(batch.id, change)).await?;
+    }
     visit.redirect(&format!(
         "/console/drafts/{draft}?step={}&done=reopened",
         Step::Message.word()
     ))
-}
-
-/// Makes sure that a batch never sends. A draft repeats this at its start, in case the request that
-/// created the draft was interrupted.
-pub(super) async fn withdraw(visit: &Visit, id: u64) -> Result<(), Failure> {
-    let api = Api {
-        idempotency_key: None,
-        ..visit.api()
-    };
-    let Some(mut found) = api.find(GetBatch::call(id)).await? else {
-        return Ok(());
-    };
-    if found.batch.state == BatchState::Draft {
-        // This is refused if the batch has just begun, whereas a cancellation would stop it halfway.
-        let change = BatchChange::fields().start_at(None::<&str>);
-        found = api.get(UpdateBatch::call(id, change)).await?;
-    }
-    if found.batch.state == BatchState::Draft {
-        found = api.get(CancelBatch::call(id)).await?;
-    }
-    match found.batch.started_at {
-        Some(_) => Err(has_begun(visit)),
-        None => Ok(()),
-    }
 }
 
 impl Edited {

@@ -75,16 +75,9 @@ impl Plan {
             return Ok(plan);
         }
         plan.exclude = plan.read_audience(&plan.exclusions(), "").await?;
-        if plan.source() == KEPT_LIST {
-            plan.audience = plan.edited.as_ref().map(|edited| {
-                let rows = EarlierRows::fields()
-                    .batch_id(edited.batch_id)
-                    .outcome("all");
-                Audience::fields().batches([rows])
-            });
-        } else if plan.source() == ALL_CONTACTS {
+        if plan.source() == ALL_CONTACTS {
             plan.audience = Some(Audience::fields().all_contacts(true));
-        } else if plan.source() != "file" {
+        } else if !matches!(plan.source(), "file" | KEPT_LIST) {
             plan.audience = plan.read_audience(&[String::new()], plan.source()).await?;
         }
         if plan.has_people() && !request.form.has("typing") {
@@ -114,7 +107,11 @@ impl Plan {
     }
 
     pub(super) fn has_people(&self) -> bool {
-        self.audience.is_some() || (self.source() == "file" && self.draft.list.is_some())
+        match self.source() {
+            "file" => self.draft.list.is_some(),
+            KEPT_LIST => self.edited.is_some(),
+            _ => self.audience.is_some(),
+        }
     }
 
     /// Whether every variable has a value. Until then, the links of a preview are only stand-ins.
@@ -188,17 +185,23 @@ impl Plan {
 
     /// A wrong schedule must not block the step before it.
     pub(super) fn trial(&self, step: Step) -> Fields<DraftTrial> {
-        let mut batch = self.batch();
-        if step != Step::Recipients {
-            batch = self
-                .schedule
-                .apply(batch)
-                .start_at(&self.schedule.entered.start_at);
+        match step {
+            Step::Recipients => self.with_people(self.batch()),
+            _ => self.campaign(None),
         }
+    }
+
+    /// Describes the whole campaign.
+    pub(super) fn campaign(&self, max_people: Option<u64>) -> Fields<DraftTrial> {
+        self.with_people(self.schedule.apply(self.batch()).max_people(max_people))
+    }
+
+    fn with_people(&self, batch: Fields<NewBatch>) -> Fields<DraftTrial> {
         DraftTrial::fields()
             .batch(batch)
             .audience(&self.audience)
-            .filter_columns(self.filter.columns())
+            .replaces(self.edited.as_ref().map(|edited| edited.batch_id))
+            .same_people(self.source() == KEPT_LIST)
             .worksheet(self.visit.form.optional("worksheet"))
             .with_hidden_rows(self.visit.form.has("hidden_rows"))
     }
@@ -304,9 +307,9 @@ impl Plan {
             _ => {
                 // A text without placeholders fits all rows. The real preview reports any error.
                 let batch = NewBatch::fields().name("-").content("-");
-                let trial =
-                    DraftTrial::fields().batch(batch.instance(&self.composer.numbers.chosen));
-                let trial = trial.audience(&self.audience).quick(true);
+                let trial = self
+                    .with_people(batch.instance(&self.composer.numbers.chosen))
+                    .quick(true);
                 let read = api.call(PreviewDraft::call(self.draft.id, trial)).await;
                 let is_empty = |warning: &Cause| warning.code == code::AUDIENCE_EMPTY;
                 self.finds_nobody = read

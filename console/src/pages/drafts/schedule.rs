@@ -21,15 +21,15 @@ pub(super) struct Schedule {
     auto_pause: Option<AutoPauseRules>,
     pub(super) start_at: Option<ApiTime>,
     pub(super) end_at: Option<ApiTime>,
-    pub(super) entered: Entered,
+    entered: Entered,
 }
 
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Entered {
+struct Entered {
     sending_hours: Value,
     rate: Value,
     auto_pause: Value,
-    pub(super) start_at: Value,
+    start_at: Value,
     end_at: Value,
 }
 
@@ -90,12 +90,12 @@ impl Schedule {
         }
     }
 
-    /// Leaves out the start time, with which a batch would send before it is complete.
     pub(super) fn apply(&self, batch: Fields<NewBatch>) -> Fields<NewBatch> {
         batch
             .sending_hours(&self.entered.sending_hours)
             .rate(&self.entered.rate)
             .auto_pause(&self.entered.auto_pause)
+            .start_at(&self.entered.start_at)
             .end_at(&self.entered.end_at)
     }
 }

@@ -1,5 +1,7 @@
 //! Collects the warnings about the cells of a column that a filter has judged.
 
+use serde::{Deserialize, Serialize};
+
 use super::bound::Verdict;
 use crate::problem::{self, Problem, code};
 
@@ -10,7 +12,7 @@ const MAX_EXAMPLES: usize = 5;
 const EXAMPLE_CHARS: usize = 60;
 
 /// The filled cells of a column that are not the date or number which a condition asks for.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Uncompared {
     pub column: String,
     pub cells: u64,

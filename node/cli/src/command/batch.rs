@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
-    AcceptBatchTemplate, BatchDetail, GetBatchRefusals, GetBatchReport, TemplateAcceptance,
+    AcceptBatchTemplate, BatchDetail, GetBatchRefusals, GetBatchReport, RenewBatch,
+    TemplateAcceptance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_tasks::boxed;
@@ -135,6 +136,16 @@ pub enum BatchAction {
         /// Version of the new text. `zajil campaign show` prints it with both texts.
         version: String,
     },
+    /// Give a campaign the current values of its contacts.
+    ///
+    /// A new campaign with the same name and recipients takes its place. If Zajil has paused the
+    /// campaign at its start because of old values, the new one starts.
+    #[command(after_help = examples(&["zajil campaign renew guests"]))]
+    Renew {
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
+    },
     /// Cancel all waiting messages of a campaign.
     #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
@@ -233,6 +244,9 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                 json,
             )
             .await
+        }
+        BatchAction::Renew { campaign } => {
+            show(&client, RenewBatch::call(current(campaign).await?), json).await
         }
         BatchAction::Cancel { campaign } => {
             attempts::control(&client, &find(campaign).await?, Control::Cancel, json).await

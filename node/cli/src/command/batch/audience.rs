@@ -4,15 +4,18 @@
 use anyhow::Result;
 use clap::Args;
 use tokio::time::Instant;
-use zajil_contract::batches::{AddBatchAudience, Audience, BatchSummary, EarlierRows, GetBatch};
+use zajil_contract::batches::{
+    AddBatchAudience, Audience, BatchDetail, BatchSummary, EarlierRows, GetBatch,
+};
 use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
 
 use super::refusals::Refusals;
 use super::rules::{OrNone, or_none};
-use crate::client::{Client, NodeClient};
+use crate::client::{Client, NodeClient, with_options};
 use crate::command::contact::group;
 use crate::command::lookup;
+use crate::exit::Refused;
 use crate::output;
 use crate::progress::Progress;
 
@@ -156,7 +159,39 @@ impl AudienceOptions {
     }
 }
 
-/// Copies the audience into the batch, and returns the rows that were refused.
+/// Shows the progress while the node copies the audience of a new batch. Returns the refused rows.
+pub(super) async fn watch_copy(client: &NodeClient, mut batch: BatchDetail) -> Result<Refusals> {
+    let (id, began) = (batch.batch.id, Instant::now());
+    let mut progress = Progress::new(None, "rows copied");
+    while batch
+        .batch
+        .copy
+        .as_ref()
+        .is_some_and(|copy| copy.failure.is_none())
+    {
+        let error = batch.copy_error.map(|error| error.message);
+        progress.set(batch.rows_received, &output::shown(&error));
+        tokio::time::sleep(client.poll_delay(began.elapsed())).await;
+        let reply = super::progress::read(client, id).await?;
+        output::warnings(&reply);
+        batch = reply.data;
+    }
+    progress.set(batch.rows_received, "");
+    progress.finish();
+    if let Some(failure) = batch.batch.copy.and_then(|copy| copy.failure) {
+        return Err(Refused(format!(
+            "campaign {id} was cancelled: {}",
+            with_options(&failure.message)
+        ))
+        .into());
+    }
+    let copied = batch
+        .copied
+        .map(|rows| Refusals::of(&rows.refusals, &rows.first_refusals));
+    Ok(copied.unwrap_or_default())
+}
+
+/// Adds the audience to a batch that exists, and returns the rows that were refused.
 pub(super) async fn copy(
     client: &NodeClient,
     id: u64,

@@ -12,7 +12,12 @@ use crate::{input, output};
 /// Number of messages from which a mistake is costly.
 const ASK_FROM: u64 = 100;
 
-/// `request` has created the batch. A script is never asked: it has no terminal, or wants JSON.
+/// A script is never asked: it has no terminal, or wants JSON.
+pub(super) fn may_ask(args: &SendArgs, json: bool) -> bool {
+    !args.yes && !json && input::has_person()
+}
+
+/// `request` has created the batch.
 pub(super) async fn is_wanted(
     client: &NodeClient,
     args: &SendArgs,
@@ -21,7 +26,7 @@ pub(super) async fn is_wanted(
     json: bool,
 ) -> Result<bool> {
     let rows = batch.taken;
-    if args.yes || json || !input::has_person() || rows < ASK_FROM {
+    if !may_ask(args, json) || rows < ASK_FROM {
         return Ok(true);
     }
     // A pipe cannot be read again, and a list may be too large for a preview.

@@ -1,4 +1,5 @@
-//! `zajil campaign send`: creates a batch, uploads its rows, starts, seals and follows it.
+//! `zajil campaign send`: describes a campaign to an audience in one request, or uploads a file to a
+//! new batch and starts that. It then follows the campaign.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,8 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::Value;
 use zajil_contract::batches::{
-    Audience, BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, UpdateBatch,
+    Audience, BatchChange, BatchDetail, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch,
+    UpdateBatch,
 };
 use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::route::Fields;
@@ -193,7 +195,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         args.filter.ask_date_order(error)?;
     }
     let (id, request) = loop {
-        match Box::pin(fill(client, &args)).await {
+        match Box::pin(fill(client, &args, json)).await {
             Err(error) if args.resume.is_none() => args.filter.ask_date_order(error)?,
             filled => break filled?,
         }
@@ -201,7 +203,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     let detail = client.call(GetBatch::call(id)).await?.data;
     ensure!(
         detail.taken > 0,
-        "no row can be sent: campaign {id} was not started"
+        "no row can be sent: campaign {id} has no recipients"
     );
     let batch = &detail.batch;
     let is_due = batch.state == BatchState::Draft && !args.draft && batch.start_at.is_none();
@@ -235,7 +237,11 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
 }
 
 /// Creates the batch unless it exists, and adds its rows. Also returns the request that created it.
-async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Fields<NewBatch>>)> {
+async fn fill(
+    client: &NodeClient,
+    args: &SendArgs,
+    json: bool,
+) -> Result<(u64, Option<Fields<NewBatch>>)> {
     let read = async |id: u64| anyhow::Ok(client.call(GetBatch::call(id)).await?.data);
     let existing = match &args.resume {
         Some(named) => Some(read(lookup::campaign(client, named).await?.first).await?),
@@ -251,7 +257,21 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         None => {
             let excluded = args.audience.excluded(client).await?;
             let request = request(args, &choose_media(client, args).await?, excluded);
-            (create(client, args, request.clone()).await?, Some(request))
+            let created = create(
+                client,
+                args,
+                for_creation(args, &request, taken.as_ref(), json),
+            )
+            .await?;
+            // A node of version 0.6 ignores the audience, so it is added below.
+            if created.batch.audience.is_some() {
+                let id = created.batch.id;
+                audience::watch_copy(client, created)
+                    .await?
+                    .warn(&read(id).await?);
+                return Ok((id, Some(request)));
+            }
+            (created.batch.id, Some(request))
         }
     };
     let added = match list {
@@ -373,11 +393,31 @@ pub(super) fn request(
         .given(times.end_at.as_ref(), |body, time| body.end_at(time))
 }
 
-async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) -> Result<u64> {
-    // The batch is scheduled when it has all its rows, and its sender has agreed.
-    let created = client
-        .call(CreateBatch::call(body.start_at(Value::Null)))
-        .await;
+/// Leaves the start to a later request while the batch lacks its file, or its sender may be asked.
+fn for_creation(
+    args: &SendArgs,
+    request: &Fields<NewBatch>,
+    audience: Option<&Fields<Audience>>,
+    json: bool,
+) -> Fields<NewBatch> {
+    let body = request
+        .clone()
+        .given(audience, |body, people| body.audience(people));
+    match args.times.start() {
+        _ if audience.is_none() || args.draft || confirm::may_ask(args, json) => {
+            body.start_at(Value::Null)
+        }
+        Some(_) => body,
+        None => body.start_now(true),
+    }
+}
+
+async fn create(
+    client: &NodeClient,
+    args: &SendArgs,
+    body: Fields<NewBatch>,
+) -> Result<BatchDetail> {
+    let created = client.call(CreateBatch::call(body)).await;
     let created = created.map_err(|error| explain_instances(error, "instances", "--number"))?;
     let id = created.data.batch.id;
     args.audience.ensure_applied(&created.data.batch)?;
@@ -394,6 +434,13 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         created.data.batch.only.len() == args.filter.only.len(),
         "this node does not know --only: upgrade it, and cancel the empty campaign {id}"
     );
+    if created.data.batch.audience.is_some() {
+        eprintln!("created campaign {id}");
+        client
+            .changes
+            .continue_with(format!("zajil campaign show {id}"));
+        return Ok(created.data);
+    }
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
         args.file.as_ref().map(|file| file.display().to_string()),
@@ -412,7 +459,7 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         output::escaped_lines(&resume)
     );
     client.changes.continue_with(resume);
-    Ok(id)
+    Ok(created.data)
 }
 
 /// Quotes a word unless a shell leaves it as it is.

@@ -1,7 +1,7 @@
 //! The commands that send the unsent rows of a batch.
 
-use zajil_contract::batches::{BatchDetail, BatchSummary, Exclusion, RetryOption};
-use zajil_contract::words::{BatchState, Duplicates, PausedBy, Status};
+use zajil_contract::batches::{BatchDetail, Exclusion, RetryOption};
+use zajil_contract::words::{BatchState, PauseRule, PausedBy, Status};
 
 use crate::output::{shown, shown_time};
 
@@ -9,6 +9,9 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
     let batch = &detail.batch;
     if let Some(why) = &batch.unconfirmed {
         return format!("{}\n", shown(why));
+    }
+    if let Some(progress) = copy(detail).filter(|_| batch.incomplete) {
+        return progress;
     }
     if let Some(cause) = &batch.start_refusal {
         return format!("{}\n", shown(&cause.message));
@@ -22,7 +25,7 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
         );
     }
     let others = [
-        complete(batch),
+        copy(detail),
         start(detail),
         later(detail),
         note.or_else(|| attempts(detail)),
@@ -41,53 +44,55 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
 
 /// Describes the sources of an audience, such as `group 5, batch 4711:not_read`.
 pub(super) fn sources(audience: Option<&Exclusion>) -> String {
-    let options = audience.map(options).unwrap_or_default();
-    let words = options
-        .replace(" --all-contacts", ", all contacts")
-        .replace(" --group=", ", group ")
-        .replace(" --from-campaign ", ", campaign ");
-    words.trim_start_matches(", ").to_owned()
-}
-
-fn complete(batch: &BatchSummary) -> Option<String> {
-    let id = batch.id;
-    let repetition = match (batch.retry_of, &batch.incomplete_audience) {
-        _ if !batch.incomplete => return None,
-        (Some(source), _) => Some(format!("retry {source}")),
-        (_, Some(audience)) if batch.duplicates == Duplicates::Skip => {
-            Some(format!("send --draft --resume {id}{}", options(audience)))
-        }
-        _ => None,
+    let Some(audience) = audience else {
+        return String::new();
     };
-    // Every repetition can be refused for good. For example, the group has been emptied since, or
-    // the source batch is too old. So the last step is always to cancel the batch.
-    let first = repetition.map(|command| format!("zajil campaign {command}\nIf that is refused: "));
-    Some(format!(
-        "Incomplete: its rows are not all copied.\n\
-         If the copy was interrupted: {}zajil campaign cancel {id}\n",
-        first.unwrap_or_default()
-    ))
-}
-
-fn options(audience: &Exclusion) -> String {
-    let groups = audience.group_ids.iter().map(|id| format!(" --group={id}"));
+    let groups = audience.group_ids.iter().map(|id| format!("group {id}"));
     let batches = audience.batches.iter().map(|rows| {
-        let quoted = |label: &String| format!("='{}'", shown(label).replace('\'', r"'\''"));
-        let button = rows.button.as_ref().map(quoted).unwrap_or_default();
+        let button = rows
+            .button
+            .as_ref()
+            .map(|label| format!("='{}'", shown(label)));
         format!(
-            " --from-campaign {}:{}{button}",
-            rows.batch_id, rows.outcome
+            "campaign {}:{}{}",
+            rows.batch_id,
+            rows.outcome,
+            button.unwrap_or_default()
         )
     });
-    let all = audience.all_contacts.then(|| " --all-contacts".to_owned());
-    let mut options: String = all.into_iter().chain(groups).chain(batches).collect();
+    let all = audience.all_contacts.then(|| "all contacts".to_owned());
+    let mut words = Vec::from_iter(all.into_iter().chain(groups).chain(batches)).join(", ");
     if audience.batches.iter().any(|rows| rows.with_attempts) {
-        options += " --with-attempts";
+        words += " --with-attempts";
     }
     if audience.batches.iter().any(|rows| rows.again) {
-        options += " --again";
+        words += " --again";
     }
-    options
+    words
+}
+
+fn copy(detail: &BatchDetail) -> Option<String> {
+    let (copy, id) = (detail.batch.copy.as_ref()?, detail.batch.id);
+    if let Some(failure) = &copy.failure {
+        let why = format!(
+            "Its rows were not all copied. {}\n",
+            shown(&failure.message)
+        );
+        let cancel = format!("To discard it: zajil campaign cancel {id}\n");
+        return Some(why + if detail.batch.incomplete { &cancel } else { "" });
+    }
+    let error = detail.copy_error.as_ref();
+    let error =
+        error.map(|error| format!("The last attempt has failed: {}\n", shown(&error.message)));
+    let next = match (copy.paused, copy.starts) {
+        (true, _) => format!("It is paused. To continue: zajil campaign resume {id}\n"),
+        (false, true) => "It starts by itself afterwards.\n".to_owned(),
+        (false, false) => String::new(),
+    };
+    Some(format!(
+        "Zajil is copying its rows.\n{}{next}",
+        error.unwrap_or_default()
+    ))
 }
 
 fn start(detail: &BatchDetail) -> Option<String> {
@@ -96,7 +101,10 @@ fn start(detail: &BatchDetail) -> Option<String> {
         .pause
         .as_ref()
         .is_some_and(|pause| pause.by == PausedBy::Client);
+    let rule = detail.pause.as_ref().and_then(|pause| pause.rule.as_ref());
     let (when, verb) = match (&batch.state, batch.not_before) {
+        // The pause itself names both ways to go on.
+        _ if rule == Some(&PauseRule::ValuesChanged) => return None,
         (BatchState::Paused, _) if is_paused_by_hand => ("To continue".to_owned(), "resume"),
         (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
         (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,

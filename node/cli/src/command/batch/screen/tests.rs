@@ -69,27 +69,21 @@ fn held_rows_show_the_next_try() {
 
 #[test]
 fn each_kind_of_unsent_row_has_its_command() {
-    let rows = json!({"batch_id": 3, "outcome": "tapped", "button": "I'm in"});
-    let audience = json!({"group_ids": [-5], "batches": [rows]});
     let option = |reason, estimated| json!([{"reason": reason, "rows": 2, "estimated": estimated}]);
     let deleted = json!({
         "retry_options": option("cancelled", false), "instances": [{"id": 1, "name": "shop"}],
         "deleted_instances": ["shop"],
     });
     let large = json!({"retry_options": option("cancelled", true), "attempts": [8]});
-    let resume = r"send --draft --resume 7 --group=-5 --from-campaign 3:tapped='I'\''m in'";
+    let failure = json!({"code": "list_gone", "message": "The list is gone."});
+    let copy = |paused, failure| json!({"starts": true, "paused": paused, "failure": failure});
     for (batch, command) in [
-        (json!({"incomplete": true, "retry_of": 3}), "retry 3"),
         (
-            json!({"incomplete": true, "incomplete_audience": audience}),
-            resume,
+            json!({"incomplete": true, "copy": copy(true, json!(null))}),
+            "resume 7",
         ),
         (
-            json!({"incomplete": true, "incomplete_audience": audience}),
-            "cancel 7",
-        ),
-        (
-            json!({"incomplete": true, "duplicates": "keep"}),
+            json!({"incomplete": true, "copy": copy(false, failure)}),
             "cancel 7",
         ),
         (json!({"state": "cancelled", "retry_of": 3}), "show 3"),

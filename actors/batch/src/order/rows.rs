@@ -1,0 +1,135 @@
+//! Reads the rows of an audience for a batch, and notes what its sender should know.
+
+use zajil_actors_records::directory::Contact;
+use zajil_model::batch::audience::Audience;
+use zajil_model::batch::order::Kept;
+use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
+
+use crate::reading::RowReader;
+use crate::{AudienceReader, BatchError, BatchRecord, Batches, Duplicates, UploadRow};
+
+/// Previews and copies both read their rows with this.
+#[derive(Debug)]
+pub struct AudienceRows<'a> {
+    pub(super) reader: AudienceReader<'a>,
+    pub cells: RowReader,
+    /// Whether all rows come from contacts.
+    needs_contacts: bool,
+    /// Language columns of the earlier batches, if the new one sends a template without any.
+    dropped_languages: Vec<String>,
+}
+
+impl Batches {
+    #[boxed]
+    pub async fn audience_rows<'a>(
+        &'a self,
+        record: &BatchRecord,
+        kept: Option<Kept>,
+        audience: &'a Audience,
+    ) -> Result<AudienceRows<'a>, BatchError> {
+        if audience.batches.iter().any(|rows| rows.batch == record.id) {
+            return Err(problem::audience_is_own_batch().in_field("batches").into());
+        }
+        if audience.sources() > 1 && record.duplicates == Duplicates::Keep {
+            return Err(problem::duplicates_in_sources().into());
+        }
+        let mut cells = RowReader::for_batch(None, &record.text);
+        cells.remember(self.0.ports.directory.asked_columns(record.account).await?);
+        let mut reader = self.read_audience(record.account, audience).for_batch(record);
+        if let Some(kept) = kept {
+            reader.begin_with(self.kept_rows(record, kept).await?);
+        }
+        Ok(AudienceRows {
+            reader,
+            cells,
+            needs_contacts: kept.is_none() && audience.batches.is_empty(),
+            dropped_languages: self.dropped_languages(record, audience).await?,
+        })
+    }
+
+    async fn dropped_languages(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<Vec<String>, BatchError> {
+        let mut columns = Vec::new();
+        if record.text.channel_template.is_some() && record.text.language_column().is_none() {
+            for rows in &audience.batches {
+                let earlier = self.current_record(record.account, rows.batch).await?;
+                columns.extend(earlier.text.language_column().map(str::to_owned));
+            }
+        }
+        columns.sort_unstable();
+        columns.dedup();
+        Ok(columns)
+    }
+}
+
+impl AudienceRows<'_> {
+    /// Returns `None` after the last row.
+    #[boxed]
+    pub async fn next_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
+        let mut takes =
+            |contact: &Contact, columns: &[String]| self.cells.takes_contact(contact, columns);
+        let mut block = self.reader.next_block_with(&mut takes).await?;
+        for row in block.iter_mut().flatten() {
+            self.cells.check_copy(row);
+        }
+        self.cells.check_only()?;
+        Ok(block)
+    }
+
+    pub fn warnings(&self) -> Vec<Problem> {
+        let gaps = &self.reader.gaps;
+        let deleted = gaps.deleted.iter();
+        let deleted = deleted.map(|(batch, rows)| problem::source_rows_gone(batch, rows));
+        let held = gaps.in_other_attempts.iter();
+        let held = held.map(|(batch, rows)| problem::rows_in_other_attempt(batch, rows));
+        let repeated = gaps.repeated.iter();
+        let repeated = repeated.map(|(batch, rows)| problem::rows_repeated(batch, rows));
+        let nobody = (self.reader.rows() == 0).then_some(problem::audience_empty());
+        self.missing_columns()
+            .into_iter()
+            .chain(deleted)
+            .chain(held)
+            .chain(repeated)
+            .chain(nobody)
+            .chain(self.dropped_languages())
+            .chain(self.cells.warnings())
+            .collect()
+    }
+
+    /// Adds to the error about a placeholder why its column is missing.
+    pub fn explained(&self, error: BatchError) -> BatchError {
+        explained(error, self.missing_columns())
+    }
+
+    /// Like [`Self::next_block`], but groups without any contact are an error.
+    pub(super) async fn first_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
+        let block = self.next_block().await?;
+        if self.needs_contacts && self.reader.rows() == 0 {
+            return Err(problem::group_without_contacts().in_field("group_id").into());
+        }
+        Ok(block)
+    }
+
+    pub(super) fn missing_columns(&self) -> Vec<Problem> {
+        let batches = self.reader.gaps.without_cells.iter();
+        batches.map(problem::columns_gone).collect()
+    }
+
+    pub(super) fn dropped_languages(&self) -> impl Iterator<Item = Problem> {
+        let columns = self.dropped_languages.iter();
+        columns.map(problem::language_column_not_inherited)
+    }
+}
+
+pub(super) fn explained(error: BatchError, missing_columns: Vec<Problem>) -> BatchError {
+    match error {
+        BatchError::Field(problem) => {
+            BatchError::Field(missing_columns.into_iter().fold(problem, problem::followed_by))
+        }
+        error => error,
+    }
+}

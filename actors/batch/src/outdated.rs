@@ -1,0 +1,84 @@
+//! Finds the batches whose waiting messages have values that their contacts no longer have.
+//!
+//! A row is a message in the log, so its values cannot change. The first [check](super::check) of a
+//! batch therefore pauses it, and a [replacement](super::replace) gives it the current values.
+
+use std::hash::BuildHasher as _;
+
+use rustc_hash::FxBuildHasher;
+use zajil_model::batch::BatchState;
+use zajil_model::batch::auto_pause::PauseRule;
+use zajil_model::column::are_same;
+use zajil_model::id::AccountId;
+use zajil_model::message::Payload;
+use zajil_model::problem::{self, Problem};
+use zajil_storage::StoreError;
+use zajil_tasks::boxed;
+
+use super::{BatchRecord, Batches, Wording};
+
+/// Number of batches of which an import warns. It is more than anybody schedules at a time.
+const MAX_WARNINGS: usize = 20;
+
+impl Batches {
+    /// Warns of the unfinished batches to contacts whose message uses one of these columns.
+    #[boxed]
+    pub async fn warn_of_changed_columns(
+        &self,
+        account: AccountId,
+        changed: &[&str],
+    ) -> Result<Vec<Problem>, StoreError> {
+        if changed.is_empty() {
+            return Ok(Vec::new());
+        }
+        let warning = |record: BatchRecord| {
+            let used = record.used_columns(changed);
+            if used.is_empty() || record.life.state.is_ended() || !record.audience.has_contacts() {
+                return None;
+            }
+            let columns = Vec::from_iter(used.iter().map(|name| format!("`{name}`"))).join(", ");
+            Some(if record.pauses_for_old_values() {
+                problem::draft_values_changed(record.id, columns)
+            } else {
+                problem::waiting_values_stay(record.id, columns)
+            })
+        };
+        let unfinished = self.unfinished(account).await?.into_iter().rev();
+        Ok(unfinished.filter_map(warning).take(MAX_WARNINGS).collect())
+    }
+}
+
+impl BatchRecord {
+    pub fn is_paused_by_values(&self) -> bool {
+        let rule = self.pause_cause.map(|cause| cause.shown_rule());
+        self.life.state == BatchState::Paused && rule == Some(PauseRule::ValuesChanged)
+    }
+
+    /// Whether the next check compares the messages with their contacts. A retry repeats the same
+    /// messages on purpose.
+    pub(super) fn pauses_for_old_values(&self) -> bool {
+        let has_sent_nothing = self.life.state == BatchState::Draft || self.life.awaits_first_check;
+        has_sent_nothing && self.is_checked() && self.audience.has_contacts() && self.retry_of.is_none()
+    }
+
+    /// Returns those of the columns that fill a placeholder, or choose the language.
+    pub(super) fn used_columns<'c>(&self, columns: &[&'c str]) -> Vec<&'c str> {
+        let (wording, language) = (Wording::parse(&self.text), self.text.language_column());
+        let uses = wording.templates().flat_map(|text| text.column_uses(columns));
+        let places = Vec::from_iter(uses.map(|(place, _)| place));
+        let is_used = |(place, name): &(usize, &&str)| {
+            places.contains(place) || language.is_some_and(|column| are_same(column, name))
+        };
+        let used = columns.iter().enumerate().filter(is_used);
+        used.map(|(_, name)| *name).collect()
+    }
+}
+
+/// Returns a hash of what a row's values have made of a message. Its file does not count.
+pub(super) fn hash_of_values(payload: &Payload) -> u64 {
+    match payload {
+        Payload::Template(sent) => FxBuildHasher.hash_one((&sent.language, &sent.components)),
+        Payload::Media(media) => FxBuildHasher.hash_one(media.caption.as_deref().unwrap_or_default()),
+        _ => FxBuildHasher.hash_one(payload.headline()),
+    }
+}

@@ -249,7 +249,10 @@ impl<'a> AudienceReader<'a> {
             return Ok(Some(Source::Batch(Box::new(BatchSource {
                 wanted,
                 messages: batches.in_list_order(&record),
-                cursor: Cursor { from: position.unwrap_or(0), next: 0 },
+                cursor: Cursor {
+                    from: position.unwrap_or(0),
+                    next: 0,
+                },
                 cells: (!self.is_exclusion).then_some(cells),
                 ahead: VecDeque::new(),
                 campaign,

@@ -126,7 +126,11 @@ impl ChangeBatch {
             record.life.counted_start = None;
             record.set_refused_start(None);
         }
-        if let Some(order) = record.order.as_mut().filter(|_| new.start_at != record.start_at) {
+        if let Some(order) = record
+            .order
+            .as_mut()
+            .filter(|_| new.start_at != record.start_at)
+        {
             // Above all, a draft that has lost its start time must not start at once.
             order.start = Start::Separate;
         }

@@ -74,12 +74,7 @@ impl NewBatch {
             .unwrap_or(DEFAULT_ROW_TTL_SECONDS)
     }
 
-    fn into_record(
-        self,
-        id: BatchId,
-        account: AccountId,
-        now: Timestamp,
-    ) -> BatchRecord {
+    fn into_record(self, id: BatchId, account: AccountId, now: Timestamp) -> BatchRecord {
         let senders = self.instances.iter().map(|instance| Sender::of(instance));
         BatchRecord {
             id,

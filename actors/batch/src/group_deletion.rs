@@ -108,7 +108,9 @@ impl BatchRecord {
         self.life.state == BatchState::Draft
             && self.start_at.is_none()
             && !self.life.is_counting()
-            && self.open_order().is_none_or(|order| order.start == Start::Separate)
+            && self
+                .open_order()
+                .is_none_or(|order| order.start == Start::Separate)
             && (self.replaces().is_none() || !self.deleted_groups.is_empty())
     }
 }

@@ -68,7 +68,9 @@ impl BatchJob {
     /// Whether the instances must be notified.
     pub(super) const fn notifies_instances(&self) -> bool {
         match self {
-            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..) => false,
+            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..) => {
+                false
+            }
             Self::Order(step, _) => step.notifies_instances(),
             _ => true,
         }

@@ -88,7 +88,9 @@ impl OrderPorts for NodeOrderPorts {
 impl BatchRecord {
     /// Returns the order that has yet to be carried out.
     pub fn open_order(&self) -> Option<&Order> {
-        self.order.as_deref().filter(|_| !self.life.state.is_ended())
+        self.order
+            .as_deref()
+            .filter(|_| !self.life.state.is_ended())
     }
 
     /// Whether rows are missing, so that the batch can be neither started nor sealed.

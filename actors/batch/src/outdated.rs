@@ -58,13 +58,18 @@ impl BatchRecord {
     /// messages on purpose.
     pub(super) fn pauses_for_old_values(&self) -> bool {
         let has_sent_nothing = self.life.state == BatchState::Draft || self.life.awaits_first_check;
-        has_sent_nothing && self.is_checked() && self.audience.has_contacts() && self.retry_of.is_none()
+        has_sent_nothing
+            && self.is_checked()
+            && self.audience.has_contacts()
+            && self.retry_of.is_none()
     }
 
     /// Returns those of the columns that fill a placeholder, or choose the language.
     pub(super) fn used_columns<'c>(&self, columns: &[&'c str]) -> Vec<&'c str> {
         let (wording, language) = (Wording::parse(&self.text), self.text.language_column());
-        let uses = wording.templates().flat_map(|text| text.column_uses(columns));
+        let uses = wording
+            .templates()
+            .flat_map(|text| text.column_uses(columns));
         let places = Vec::from_iter(uses.map(|(place, _)| place));
         let is_used = |(place, name): &(usize, &&str)| {
             places.contains(place) || language.is_some_and(|column| are_same(column, name))
@@ -78,7 +83,9 @@ impl BatchRecord {
 pub(super) fn hash_of_values(payload: &Payload) -> u64 {
     match payload {
         Payload::Template(sent) => FxBuildHasher.hash_one((&sent.language, &sent.components)),
-        Payload::Media(media) => FxBuildHasher.hash_one(media.caption.as_deref().unwrap_or_default()),
+        Payload::Media(media) => {
+            FxBuildHasher.hash_one(media.caption.as_deref().unwrap_or_default())
+        }
         _ => FxBuildHasher.hash_one(payload.headline()),
     }
 }

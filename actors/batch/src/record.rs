@@ -12,7 +12,6 @@ use zajil_model::batch::cohort::UsedLanguages;
 use zajil_model::batch::languages::Languages;
 use zajil_model::batch::order::{Bookmark, Order};
 use zajil_model::batch::retry::RetryOf;
-use zajil_model::problem::Problem;
 use zajil_model::batch::review::Review;
 use zajil_model::batch::{Batch, BatchRules, BatchState, DeletedGroups};
 use zajil_model::channel_template::ChannelTemplate;
@@ -21,6 +20,7 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
 use zajil_model::phone::Country;
+use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 

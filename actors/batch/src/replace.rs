@@ -23,7 +23,10 @@ use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
-use super::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Batches, PlannedBatch, Progress, store};
+use super::{
+    BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Batches, PlannedBatch, Progress,
+    store,
+};
 
 mod kept_rows;
 
@@ -125,7 +128,11 @@ impl Batches {
         let order = Order {
             source: Source::Audience(kept, to_read),
             seals: old.life.sealed,
-            start: if revision.resumes && !is_draft { Start::Wanted } else { Start::Separate },
+            start: if revision.resumes && !is_draft {
+                Start::Wanted
+            } else {
+                Start::Separate
+            },
             replaces: Some(record.prepare_to_replace(view, false)),
         };
         Ok(PlannedBatch { record, order })
@@ -136,7 +143,11 @@ impl Batches {
     /// # Errors
     /// `NotPossible` if the old batch stays: it has begun or changed, or nobody would be left.
     #[boxed]
-    pub(super) async fn displace(&self, new: &BatchRecord, old: Predecessor) -> Result<(), BatchError> {
+    pub(super) async fn displace(
+        &self,
+        new: &BatchRecord,
+        old: Predecessor,
+    ) -> Result<(), BatchError> {
         let mut people = [0; 2];
         for (count, id) in people.iter_mut().zip([old.batch, new.id]) {
             let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
@@ -179,8 +190,14 @@ impl Batches {
         start_at: Option<Timestamp>,
         sealed: bool,
     ) -> Result<(), BatchError> {
-        let (account, id, step) = (new.account, new.id, ReplaceStep::TakeOver { start_at, sealed });
-        self.ask_owner(id, ReplaceBatch { account, id, step }).await.map(drop)
+        let (account, id, step) = (
+            new.account,
+            new.id,
+            ReplaceStep::TakeOver { start_at, sealed },
+        );
+        self.ask_owner(id, ReplaceBatch { account, id, step })
+            .await
+            .map(drop)
     }
 }
 
@@ -253,7 +270,9 @@ impl BatchRecord {
     /// Whether the batch was cancelled as a draft, and no other stands for it.
     pub(super) fn was_given_up(&self) -> bool {
         let life = &self.life;
-        life.state == BatchState::Cancelled && life.started_at.is_none() && self.replacement.is_none()
+        life.state == BatchState::Cancelled
+            && life.started_at.is_none()
+            && self.replacement.is_none()
     }
 
     /// Marks a new batch as the unfinished replacement of a draft. Its start time waits in the

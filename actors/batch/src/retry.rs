@@ -84,7 +84,11 @@ impl Batches {
 
     /// Copies the rows that the retry does not have yet.
     #[boxed]
-    pub async fn copy_retry(&self, plan: &RetryPlan, retry: &BatchRecord) -> Result<(), BatchError> {
+    pub async fn copy_retry(
+        &self,
+        plan: &RetryPlan,
+        retry: &BatchRecord,
+    ) -> Result<(), BatchError> {
         let (account, id) = (retry.account, retry.id);
         Box::pin(self.link(&plan.attempt(retry), plan.source.id, true)).await?;
         let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;

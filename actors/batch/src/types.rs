@@ -32,9 +32,9 @@ use zajil_storage::{
 };
 use zajil_tasks::Tasks;
 
+use super::order::OrderPorts;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
-use super::order::OrderPorts;
 use super::{CheckProgress, UploadReport, ZoneRows};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]

@@ -369,7 +369,7 @@ impl LocalUpload {
 
 impl BatchShared {
     /// Returns the error for an upload that must continue with another row.
-    pub(super) fn self.row_gap() -> BatchError {
+    pub(super) fn row_gap(&self) -> BatchError {
         BatchError::RowGap {
             expected: self.progress.lock().rows_received,
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use zajil_actors::batch::Revision;
+use zajil_actors::batch::{KeptPeople, Provenance, Revision};
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::MessageEvent::{self, Delivered, Read, Rejected};
 use zajil_model::refusal::{Failure, Reason};
@@ -94,25 +94,35 @@ async fn retries_of_a_batch_and_its_cancelled_follow_up_send_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn interrupted_change_of_a_follow_up_blocks_no_retry() {
+async fn unfinished_change_of_a_follow_up_blocks_no_retry() {
     let server = TestServer::new().await;
     let (batches, first) = (server.engine.batches(), cancelled(&server, GUESTS).await);
     let follow_up = create(&server, batch("Hi")).await;
     take(&server, follow_up, rows_of(first, "cancelled")).await;
-    let old = batches.record(server.account, follow_up).await.unwrap();
+    let old = batches.get(server.account, follow_up).await.unwrap();
     let revision = Revision {
-        deleted_groups: zajil_model::batch::DeletedGroups::default(),
-        text: old.text.clone(),
-        audience: old.audience.clone(),
-        exclude: old.exclude.clone(),
+        text: old.record.text.clone(),
+        audience: old.record.audience.clone(),
+        exclude: old.record.exclude.clone(),
+        deleted_groups: old.record.deleted_groups,
+        people: KeptPeople::All,
+        resumes: false,
     };
-    let new = batches.begin_replacement(&old, revision).await.unwrap();
-    batches.begin_copy(&new, &old.audience).await.unwrap();
+    let planned = batches
+        .plan_replacement(&old, None, revision)
+        .await
+        .unwrap();
+    let (new, provenance) = (planned.record.id, Provenance::default());
+    batches
+        .create_planned(planned, &provenance, Vec::new())
+        .await
+        .unwrap();
     command(&server, follow_up, "cancel").await;
 
     let made = retry(&server, first, json!({ "reasons": ["cancelled"] })).await;
 
     assert_eq!(send(&server, made.unwrap()).await, 7);
+    assert_eq!(show(&server, new).await["state"], "cancelled");
 }
 
 #[tokio::test(start_paused = true)]

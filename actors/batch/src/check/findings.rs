@@ -75,7 +75,9 @@ impl Findings {
             match self.reason_to_skip(row) {
                 None => {
                     counts.recipients += 1;
-                    let is_outdated = row.phone.is_some_and(|phone| self.outdated.contains(&phone));
+                    let is_outdated = row
+                        .phone
+                        .is_some_and(|phone| self.outdated.contains(&phone));
                     counts.outdated += u64::from(is_outdated);
                 }
                 Some(_) if self.people[&row.person] == Standing::Unclear => counts.unclear += 1,
@@ -184,9 +186,16 @@ impl Check {
                 findings.people.insert(person.key(), Standing::Absent);
                 if !row.state.status.is_settled() {
                     let message = row.message();
-                    let is_of_contact = message.copied_from == Some(SourceKind::Group) && message.copy_of.is_none();
-                    if let Some(phone) = message.recipient.phone().filter(|_| compares && is_of_contact) {
-                        findings.values.insert(phone, hash_of_values(&message.payload));
+                    let is_of_contact =
+                        message.copied_from == Some(SourceKind::Group) && message.copy_of.is_none();
+                    if let Some(phone) = message
+                        .recipient
+                        .phone()
+                        .filter(|_| compares && is_of_contact)
+                    {
+                        findings
+                            .values
+                            .insert(phone, hash_of_values(&message.payload));
                     }
                     findings
                         .rows

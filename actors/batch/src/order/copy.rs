@@ -87,7 +87,9 @@ impl Batches {
         let mut target = self.open_target(record, runner).await?;
         let (before, audience) = (target.progress().progress, order.source.audience());
         let continues = record.copying.as_ref() == Some(&audience);
-        let bookmark = before.bookmark.filter(|mark| continues && mark.copy == record.copies);
+        let bookmark = before
+            .bookmark
+            .filter(|mark| continues && mark.copy == record.copies);
         let mut present = FxHashMap::default();
         if record.duplicates == Duplicates::Keep && before.rows_received > 0 && bookmark.is_none() {
             if !continues {
@@ -98,19 +100,29 @@ impl Batches {
 
         let (blocks, mut read) = mpsc::channel(WAITING_BLOCKS);
         let reading = self.begin_reading(record, order, bookmark.unwrap_or_default(), blocks);
-        let finish = async { reading.await.map_err(|_| BatchError::from(StoreError::Closed))? };
+        let finish = async {
+            reading
+                .await
+                .map_err(|_| BatchError::from(StoreError::Closed))?
+        };
         let Some(first) = read.recv().await else {
             // A source that cannot be read leaves no mark on the batch.
             let rows: ReadRows = finish.await?;
             self.begin_copy(record, &audience).await?;
-            return Ok(UploadReport::new(before, target.progress(), rows.cells, rows.warnings));
+            return Ok(UploadReport::new(
+                before,
+                target.progress(),
+                rows.cells,
+                rows.warnings,
+            ));
         };
         let copy = self.begin_copy(record, &audience).await?.record.copies;
         let mut next = Some(first);
         while let Some((mut block, bookmark)) = next {
             block.retain(|row| !take_present(&mut present, row));
             if let Err(error) = target.append(block, Bookmark { copy, ..bookmark }).await {
-                let is_as_before = !continues && target.progress().progress.accepted == before.accepted;
+                let is_as_before =
+                    !continues && target.progress().progress.accepted == before.accepted;
                 // An audience that does not fit the text leaves the batch open for another.
                 if is_as_before && matches!(error, BatchError::Field(_)) {
                     self.undo_copy(record, &audience).await?;
@@ -122,7 +134,12 @@ impl Batches {
             next = read.recv().await;
         }
         let rows = finish.await?;
-        Ok(UploadReport::new(before, target.progress(), rows.cells, rows.warnings))
+        Ok(UploadReport::new(
+            before,
+            target.progress(),
+            rows.cells,
+            rows.warnings,
+        ))
     }
 
     /// The task ends when it has read all rows, or when nobody receives them any more.
@@ -159,7 +176,11 @@ impl Batches {
     }
 
     /// Begins an upload behind the rows that the batch has.
-    async fn open_target(&self, record: &BatchRecord, runner: Runner) -> Result<Target, BatchError> {
+    async fn open_target(
+        &self,
+        record: &BatchRecord,
+        runner: Runner,
+    ) -> Result<Target, BatchError> {
         let (account, id) = (record.account, record.id);
         if runner == Runner::Owner {
             let upload = Box::pin(self.begin_upload_by(Uploader::Copy, account, id)).await?;
@@ -183,7 +204,9 @@ impl Batches {
         let (mut pages, mut counts) = (self.row_pages(record, None), FxHashMap::default());
         while let Some(rows) = pages.next().await? {
             for row in rows {
-                *counts.entry(row.message().recipient.stable_hash()).or_default() += 1;
+                *counts
+                    .entry(row.message().recipient.stable_hash())
+                    .or_default() += 1;
             }
         }
         Ok(counts)
@@ -213,5 +236,8 @@ impl Target {
 fn take_present(present: &mut FxHashMap<u64, u32>, row: &UploadRow) -> bool {
     let row = row.row.as_ref().ok().filter(|_| !present.is_empty());
     let count = row.and_then(|row| present.get_mut(&row.recipient.stable_hash()));
-    count.filter(|count| **count > 0).map(|count| *count -= 1).is_some()
+    count
+        .filter(|count| **count > 0)
+        .map(|count| *count -= 1)
+        .is_some()
 }

@@ -65,15 +65,23 @@ impl Batches {
             (Recipients::Audience(audience), _) => Source::Audience(None, audience),
             (Recipients::List(list), _) => Source::List(Box::new(list)),
             (Recipients::Same, Some(draft)) => same_people(draft, &mut record),
-            (Recipients::Same, None) => return Err(problem::required().in_field("replaces").into()),
+            (Recipients::Same, None) => {
+                return Err(problem::required().in_field("replaces").into());
+            }
         };
         record.audience.add(&source.audience());
         let has_list = matches!(source, Source::List(_));
         let order = Order {
             source,
             seals: true,
-            start: if starts { Start::Wanted } else { Start::Separate },
-            replaces: old.as_ref().map(|old| record.prepare_to_replace(old, has_list)),
+            start: if starts {
+                Start::Wanted
+            } else {
+                Start::Separate
+            },
+            replaces: old
+                .as_ref()
+                .map(|old| record.prepare_to_replace(old, has_list)),
         };
         Ok(PlannedBatch { record, order })
     }
@@ -116,7 +124,8 @@ impl Batches {
         }
         let done = self.carry_out_here(&record, &order).await;
         if matches!(done, Err(BatchError::Field(_) | BatchError::NotPossible(_))) {
-            self.command(record.account, record.id, BatchCommand::Cancel).await?;
+            self.command(record.account, record.id, BatchCommand::Cancel)
+                .await?;
         }
         done.map(Some)
     }
@@ -131,7 +140,9 @@ impl Batches {
     ) -> Result<UploadReport, BatchError> {
         // A copy goes on as it has begun.
         let begun = record.copying.clone();
-        let audience = begun.filter(|begun| begun.has_sources_of(&audience)).unwrap_or(audience);
+        let audience = begun
+            .filter(|begun| begun.has_sources_of(&audience))
+            .unwrap_or(audience);
         self.order_and_wait(record, Order::addition(audience)).await
     }
 
@@ -186,7 +197,9 @@ owner_request!(
         open.shared.order.lock().error = None;
         let step = OrderStep::Place(Box::new(self.order), self.after);
         let job = |reply| BatchJob::Order(step.clone(), reply);
-        batches.run_job((self.account, self.id), self.after, job).await
+        batches
+            .run_job((self.account, self.id), self.after, job)
+            .await
     }
 );
 

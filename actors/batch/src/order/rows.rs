@@ -36,7 +36,9 @@ impl Batches {
         }
         let mut cells = RowReader::for_batch(None, &record.text);
         cells.remember(self.0.ports.directory.asked_columns(record.account).await?);
-        let mut reader = self.read_audience(record.account, audience).for_batch(record);
+        let mut reader = self
+            .read_audience(record.account, audience)
+            .for_batch(record);
         if let Some(kept) = kept {
             reader.begin_with(self.kept_rows(record, kept).await?);
         }
@@ -109,7 +111,9 @@ impl AudienceRows<'_> {
     pub(super) async fn first_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
         let block = self.next_block().await?;
         if self.needs_contacts && self.reader.rows() == 0 {
-            return Err(problem::group_without_contacts().in_field("group_id").into());
+            return Err(problem::group_without_contacts()
+                .in_field("group_id")
+                .into());
         }
         Ok(block)
     }
@@ -127,9 +131,11 @@ impl AudienceRows<'_> {
 
 pub(super) fn explained(error: BatchError, missing_columns: Vec<Problem>) -> BatchError {
     match error {
-        BatchError::Field(problem) => {
-            BatchError::Field(missing_columns.into_iter().fold(problem, problem::followed_by))
-        }
+        BatchError::Field(problem) => BatchError::Field(
+            missing_columns
+                .into_iter()
+                .fold(problem, problem::followed_by),
+        ),
         error => error,
     }
 }

@@ -86,7 +86,11 @@ impl BatchRecord {
             return Err(BatchError::TakesNoRows);
         }
         let audience = order.source.audience();
-        if self.copying.as_ref().is_some_and(|begun| *begun != audience) {
+        if self
+            .copying
+            .as_ref()
+            .is_some_and(|begun| *begun != audience)
+        {
             return Err(self.why_incomplete().into());
         }
         if after != self.life.commands {

@@ -15,7 +15,8 @@ use crate::job::BatchJob;
 use crate::{BatchError, BatchRecord, BatchShared, Batches};
 
 /// Pauses after a failed attempt. The next one goes on at the bookmark, so it costs little.
-const AFTER_FAILURE: Backoff = Backoff::doubling(Duration::from_millis(250), Duration::from_secs(10));
+const AFTER_FAILURE: Backoff =
+    Backoff::doubling(Duration::from_millis(250), Duration::from_secs(10));
 
 /// A copy without an order counts as abandoned if it stores no block for this long. A node that
 /// still runs it stores several a second.
@@ -64,14 +65,22 @@ impl BatchActor {
 impl Worker {
     async fn run(&self) {
         let (account, mut failures) = (self.shared.record().account, 0);
-        let source = self.shared.record().open_order().map(|order| order.source.clone());
+        let source = self
+            .shared
+            .record()
+            .open_order()
+            .map(|order| order.source.clone());
         loop {
             let record = self.shared.record();
-            let Some(order) = record.open_order() else { break };
+            let Some(order) = record.open_order() else {
+                break;
+            };
             let error = match Box::pin(self.attempt(&record, order)).await {
                 Err(error) if is_final(&error) => {
                     let (why, cancels) = (error.into(), !order.is_addition());
-                    self.apply(&record, OrderStep::Fail { why, cancels }).await.err()
+                    self.apply(&record, OrderStep::Fail { why, cancels })
+                        .await
+                        .err()
                 }
                 attempt => attempt.err(),
             };
@@ -83,7 +92,12 @@ impl Worker {
             }
         }
         if let Some(Source::List(list)) = source {
-            self.batches.0.ports.orders.delete_list(account, &list).await;
+            self.batches
+                .0
+                .ports
+                .orders
+                .delete_list(account, &list)
+                .await;
         }
     }
 
@@ -117,7 +131,8 @@ impl Worker {
             tokio::time::sleep(ABANDONED_AFTER).await;
             let is_upgraded = self.batches.0.ports.orders.is_upgraded().await;
             let record = self.shared.record();
-            let is_idle = before == *self.shared.progress.lock() && self.shared.upload.try_lock().is_ok();
+            let is_idle =
+                before == *self.shared.progress.lock() && self.shared.upload.try_lock().is_ok();
             if is_upgraded
                 && is_idle
                 && record.lacks_order()
@@ -136,7 +151,10 @@ impl Worker {
             (Some(old), _) => {
                 let old = self.batches.record(record.account, old).await?;
                 if old.replaced_by() == Some(record.id) {
-                    return self.batches.take_over(record, old.start_at, old.life.sealed).await;
+                    return self
+                        .batches
+                        .take_over(record, old.start_at, old.life.sealed)
+                        .await;
                 }
                 fail(problem::replacement_unfinished(old.id))
             }
@@ -155,7 +173,10 @@ impl Worker {
 
     /// A move of the batch, a command and an upload only delay the copy for a moment.
     fn note(&self, record: &BatchRecord, error: BatchError) {
-        if !matches!(error, BatchError::Moved | BatchError::Outdated | BatchError::RowGap { .. }) {
+        if !matches!(
+            error,
+            BatchError::Moved | BatchError::Outdated | BatchError::RowGap { .. }
+        ) {
             tracing::warn!(batch = %record.id, %error, "cannot copy the rows of a batch; retrying");
             self.shared.order.lock().error = Some(Problem::from(error));
         }

@@ -56,7 +56,9 @@ owner_request!(
     async fn execute(self, batches: &Batches) -> Result<OrderOutcome, BatchError> {
         let open = batches.find(self.account, self.id).await?;
         let has_news = || !matches!(outcome(&open.shared), OrderOutcome::Running);
-        timeout(PATIENCE, wait_until(LOOK_INTERVAL, has_news)).await.ok();
+        timeout(PATIENCE, wait_until(LOOK_INTERVAL, has_news))
+            .await
+            .ok();
         Ok(outcome(&open.shared))
     }
 );
@@ -126,11 +128,18 @@ impl OrderStatus {
 
 fn outcome(shared: &BatchShared) -> OrderOutcome {
     let (record, status) = (shared.record(), shared.order.lock());
-    if let Some(why) = record.copy_failure.clone().or_else(|| record.why_unconfirmed()) {
+    if let Some(why) = record
+        .copy_failure
+        .clone()
+        .or_else(|| record.why_unconfirmed())
+    {
         return OrderOutcome::Failed(why);
     }
     if record.open_order().is_some() || record.lacks_order() {
-        return status.error.clone().map_or(OrderOutcome::Running, OrderOutcome::Failed);
+        return status
+            .error
+            .clone()
+            .map_or(OrderOutcome::Running, OrderOutcome::Failed);
     }
     if record.order.is_some() {
         return OrderOutcome::Failed(BatchError::TakesNoRows.into());

@@ -40,7 +40,9 @@ impl Batches {
         kept: Kept,
     ) -> Result<Box<KeptRows>, BatchError> {
         let old = &self.record(new.account, kept.batch).await?;
-        let header = self.contact_header(new.account, &new.text.variables).await?;
+        let header = self
+            .contact_header(new.account, &new.text.variables)
+            .await?;
         Ok(Box::new(KeptRows {
             batches: self.clone(),
             account: old.account,
@@ -107,7 +109,9 @@ impl KeptRows {
         let Some(header) = &self.header else {
             return Ok(());
         };
-        let of_groups = block.iter_mut().filter(|row| row.source.copied_from.is_some());
+        let of_groups = block
+            .iter_mut()
+            .filter(|row| row.source.copied_from.is_some());
         let (phones, rows): (Vec<_>, Vec<_>) = of_groups
             .flat_map(|copy| &mut copy.row)
             .filter_map(|row| Some((row.recipient.phone()?, row)))

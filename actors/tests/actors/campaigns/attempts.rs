@@ -230,7 +230,7 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
     };
     append.execute(batches).await.unwrap();
     plan.rows.clear();
-    let retry = batches.fill_retry(&plan, &retry).await.unwrap();
+    let retry = fill_retry(batches, &plan, &retry).await;
 
     world.deliver_late(1).await;
 

@@ -14,6 +14,7 @@ use zajil_storage_engines::MemoryStore;
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
+use crate::support::batches::fill_retry;
 use crate::support::clocks::WrongClock;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::whatsapp::PERSON_LIMITED;
@@ -26,9 +27,7 @@ impl World {
         endings: &[Ending],
     ) -> Result<BatchView, BatchError> {
         let (batches, plan) = (self.engine.batches(), self.plan(id, endings, None).await?);
-        batches
-            .fill_retry(&plan, &batches.begin_retry(&plan).await?)
-            .await
+        batches.retry(&plan).await
     }
 
     pub(super) async fn plan(
@@ -166,7 +165,7 @@ async fn limited_people_wait_a_day_and_get_two_retries() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn interrupted_retry_continues_without_doubling_a_row() {
+async fn retry_is_completed_although_its_client_leaves() {
     let (faults, store) = store_with_faults();
     let mut world = World::on(store, per_second(80.0)).await;
     world.change(|instance| instance.paused = true).await;
@@ -187,15 +186,10 @@ async fn interrupted_retry_continues_without_doubling_a_row() {
     }
     let page = PageRequest { skip: 0, limit: 9 };
     let draft = world.engine.batches().list(world.account, page).await;
-    let draft = world.batch(draft.unwrap().items[0].id).await;
-    assert_eq!(draft.counts.iter().sum::<u64>(), 2_000);
+    seconds(1).await;
 
-    let retry = world.retry(id, &[]).await.unwrap();
-
-    assert_eq!(
-        (retry.record.id, retry.record.life.sealed),
-        (draft.record.id, true)
-    );
+    let retry = world.batch(draft.unwrap().items[0].id).await;
+    assert!(retry.record.life.sealed);
     assert_eq!(
         (retry.progress.accepted, retry.counts.iter().sum::<u64>()),
         (2_500, 2_500)
@@ -281,7 +275,10 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
             .command(world.account, retry, command)
             .await
             .unwrap_err();
-        assert!(refused == problem::retry_incomplete(id).into(), "{refused}");
+        assert!(
+            refused == problem::copy_unfinished(retry).into(),
+            "{refused}"
+        );
     }
     seconds(5).await;
     assert_eq!(world.batch(retry).await.record.life.started_at, None);
@@ -301,12 +298,7 @@ async fn rows_that_a_retry_never_copied_are_offered_again() {
     let mut plan = world.plan(id, &[], None).await.unwrap();
     plan.rows.truncate(1);
     let retry = world.engine.batches().begin_retry(&plan).await.unwrap();
-    world
-        .engine
-        .batches()
-        .fill_retry(&plan, &retry)
-        .await
-        .unwrap();
+    fill_retry(world.engine.batches(), &plan, &retry).await;
     world.change(|instance| instance.paused = true).await;
     world.command(retry.id, BatchCommand::Start).await;
     world.command(retry.id, BatchCommand::Cancel).await;

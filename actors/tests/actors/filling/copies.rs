@@ -9,7 +9,7 @@ use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::webhook::EventKind;
 
 use super::{block, create_batch_with_100_rows, message_count};
-use crate::support::batches::{new_batch, rows, send_request};
+use crate::support::batches::{fill_retry, new_batch, rows, send_request};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::per_second;
 use crate::support::simulated_receiver::SimulatedReceiver;
@@ -72,8 +72,12 @@ async fn repeated_audience_does_not_double_an_uncounted_block() {
     send_request(engine, instance.id.shard(), uncounted)
         .await
         .unwrap();
-    // Long enough for the cached recipients to be dropped.
-    tokio::time::sleep(Duration::from_secs(200)).await;
+    // The next actor of the batch reads its recipients from the store.
+    cluster
+        .engine(cluster.owner_of(id.shard()))
+        .batches()
+        .close_shard(id.shard())
+        .await;
 
     let mut upload = batches.upload(account, id, 100).await.unwrap();
     upload.append_rows(rows(0, 100)).await.unwrap();
@@ -109,7 +113,7 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
     let owner = cluster.engine(cluster.owner_of(retry.id.shard()));
     // The block reaches its part, and is not counted.
     faults.pause_appends();
-    let copying = owner.batches().fill_retry(&plan, &retry);
+    let copying = owner.batches().copy_retry(&plan, &retry);
     tokio::time::timeout(Duration::from_millis(500), copying)
         .await
         .unwrap_err();
@@ -119,7 +123,7 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
 
     plan.rows.remove(0);
     let other = cluster.engine(3 - cluster.owner_of(retry.id.shard()));
-    let view = other.batches().fill_retry(&plan, &retry).await.unwrap();
+    let view = fill_retry(other.batches(), &plan, &retry).await;
 
     assert_eq!(
         (view.counts.iter().sum::<u64>(), view.record.life.sealed),
@@ -142,6 +146,7 @@ async fn start_that_a_copy_prevents_is_reported_once() {
     let draft = batches.create(account, new).await.unwrap().record;
     let audience = Audience::default();
     batches.begin_copy(&draft, &audience).await.unwrap();
+    let slow_copy = batches.upload(account, draft.id, 0).await.unwrap();
 
     tokio::time::sleep(Duration::from_secs(200)).await;
 
@@ -151,6 +156,7 @@ async fn start_that_a_copy_prevents_is_reported_once() {
         "batch_incomplete"
     );
     assert_eq!(receiver.posts(), 1);
+    drop(slow_copy);
     batches.end_copy(&draft, &audience).await.unwrap();
     tokio::time::sleep(Duration::from_secs(10)).await;
     let started = batches.record(account, draft.id).await.unwrap();

@@ -1,7 +1,8 @@
 //! Tests of when a batch checks its audience, and of checks that are interrupted.
 
 use zajil_actors::batch::{
-    BatchError, BatchSettings, BatchView, Progress, Revision, RowSource, UploadRow, part_state,
+    BatchError, BatchSettings, BatchView, KeptPeople, Progress, Provenance, Revision, RowSource,
+    UploadRow, part_state,
 };
 use zajil_actors::directory::Membership;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
@@ -228,23 +229,26 @@ async fn draft_that_begins_during_its_replacement_stays() {
         text: old.record.text.clone(),
         audience: Audience::default(),
         exclude: Audience::default(),
+        people: KeptPeople::All,
+        resumes: false,
     };
-    let new = batches
-        .begin_replacement(&old.record, revision)
+    let planned = batches
+        .plan_replacement(&old, None, revision)
         .await
         .unwrap();
+    let new = planned.record.clone();
 
     fixture.let_pass(60).await;
-    let ended = batches.end_replacement(&old, new.id).await;
+    batches
+        .create_planned(planned, &Provenance::default(), Vec::new())
+        .await
+        .unwrap();
+    let ended = batches.await_order(account, new.id).await;
 
     assert!(
         matches!(ended, Err(BatchError::NotPossible(_))),
         "{ended:?}"
     );
     assert_eq!(fixture.state(id).await, BatchState::Running);
-    let started = batches.command(account, new.id, BatchCommand::Start).await;
-    assert!(
-        matches!(started, Err(BatchError::NotPossible(_))),
-        "{started:?}"
-    );
+    assert_eq!(fixture.state(new.id).await, BatchState::Cancelled);
 }

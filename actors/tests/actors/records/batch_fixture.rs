@@ -7,7 +7,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use zajil_actors::batch::{
     BatchEvents, BatchInstances, BatchPorts, BatchRecord, BatchText, Batches, Duplicates, NewBatch,
-    NewRow, PartPhase, PartState, RowErrors,
+    NewRow, OrderPorts, PartPhase, PartState, RowErrors,
 };
 use zajil_actors::directory::Account;
 use zajil_actors::feed::events::AccountEvent;
@@ -16,6 +16,7 @@ use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_model::batch::audience::Audience;
+use zajil_model::batch::order::StoredList;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
@@ -100,6 +101,23 @@ impl BatchEvents for WithoutFeed {
     fn write_progress(&self, _: &BatchRecord, _: &AccountEvent) {}
 }
 
+/// An upgraded node that stores no files.
+#[derive(Debug)]
+struct WithoutLists;
+
+#[boxed]
+impl OrderPorts for WithoutLists {
+    async fn is_upgraded(&self) -> bool {
+        true
+    }
+
+    async fn read_list(&self, _: AccountId, _: &StoredList) -> Result<Option<Vec<u8>>, StoreError> {
+        Ok(None)
+    }
+
+    async fn delete_list(&self, _: AccountId, _: &StoredList) {}
+}
+
 /// The batches of an account with three instances.
 pub(crate) struct BatchFixture {
     pub(crate) node: Node,
@@ -137,6 +155,7 @@ impl BatchFixture {
             opt_outs: node.opt_outs.clone(),
             identity: Identity::new(node.store.clone(), node.as_clock()),
             instances: port,
+            orders: Arc::new(WithoutLists),
             shard_router: ShardRouter::new(ClusterAccess::alone()),
             tracker: node.tracker.clone(),
             accepted: AcceptedMetrics::new(),

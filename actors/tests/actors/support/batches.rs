@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchText, Batches, Duplicates, NewBatch, NewRow, RowErrors};
+use zajil_actors::batch::{
+    BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RetryPlan, RowErrors,
+};
 use zajil_actors::directory::{Directory, NewContact};
 use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
@@ -49,7 +51,6 @@ pub(crate) fn rows(from: u64, to: u64) -> Vec<Result<NewRow, RowErrors>> {
     (from..to).map(|n| Ok(row(n))).collect()
 }
 
-/// Copies an audience into a batch that has no rows yet.
 pub(crate) async fn copy_audience(
     batches: &Batches,
     account: AccountId,
@@ -57,14 +58,20 @@ pub(crate) async fn copy_audience(
     audience: &Audience,
 ) {
     let record = batches.record(account, id).await.unwrap();
-    batches.begin_copy(&record, audience).await.unwrap();
-    let mut reader = batches.read_audience(account, audience);
-    let mut upload = batches.upload(account, id, 0).await.unwrap();
-    while let Some(block) = reader.next_block().await.unwrap() {
-        upload.append_rows(block).await.unwrap();
-    }
-    drop(upload);
-    batches.end_copy(&record, audience).await.unwrap();
+    batches
+        .add_audience(&record, audience.clone())
+        .await
+        .unwrap();
+}
+
+/// Copies exactly the rows of a plan, as the node of a request does during an upgrade.
+pub(crate) async fn fill_retry(
+    batches: &Batches,
+    plan: &RetryPlan,
+    retry: &BatchRecord,
+) -> BatchView {
+    batches.copy_retry(plan, retry).await.unwrap();
+    batches.end_copy(retry, &Audience::default()).await.unwrap()
 }
 
 /// Creates contacts in group 5, and returns their ids with the audience of that group.

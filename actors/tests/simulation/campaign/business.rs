@@ -116,8 +116,8 @@ impl Business {
         let retry = self.persist("begin a retry", |engine| {
             requests::begin_retry(engine, account, drafts.first)
         })?;
-        self.persist("fill a retry", |engine| {
-            requests::fill_retry(engine, account, drafts.first, retry)
+        self.persist("await a retry", |engine| {
+            requests::await_retry(engine, account, retry)
         })?;
         self.erase_somebody()?;
         for (id, outcome) in [

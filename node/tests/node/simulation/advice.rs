@@ -38,7 +38,7 @@ impl World {
     fn run_command(&mut self, command: &str, detail: &Value) -> bool {
         let words: Vec<_> = command.split(' ').collect();
         let option = |name| words.iter().skip_while(|word| **word != name).nth(1);
-        let id = option("--resume").or(words.last()).unwrap();
+        let id = words.last().unwrap();
         let choices = &mut Choices::from([("batch", (*id).to_owned())]);
         match words[0] {
             "show" | "report" => false,
@@ -51,10 +51,6 @@ impl World {
                 answer => answer.is_some_and(|answer| answer.is_confirmed()),
             },
             verb @ ("resume" | "cancel") => self.succeeds(&format!("{verb}_batch"), choices),
-            "send" => {
-                choices.insert("audience", detail["incomplete_audience"].to_string());
-                self.succeeds("add_batch_audience", choices) && self.succeeds("seal_batch", choices)
-            }
             "retry"
                 if option("--reason") == Some(&"unknown")
                     && !self.risks_unknown_rows(&campaign_of(detail)) =>

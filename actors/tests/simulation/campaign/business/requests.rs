@@ -24,7 +24,7 @@ pub(super) async fn start(
     Ok(())
 }
 
-/// A repetition appends the whole audience again, and the batch skips the duplicates.
+/// A repetition waits for the copy. If that has ended, the batch skips all rows as duplicates.
 pub(super) async fn copy_audience(
     engine: Engine,
     account: AccountId,
@@ -33,15 +33,7 @@ pub(super) async fn copy_audience(
 ) -> Result<(), BatchError> {
     let batches = engine.batches();
     let record = batches.record(account, id).await?;
-    let view = batches.begin_copy(&record, &audience).await?;
-    let mut reader = batches.read_audience(account, &audience).for_batch(&record);
-    let first = view.progress.rows_received;
-    let mut upload = batches.upload(account, id, first).await?;
-    while let Some(block) = reader.next_block().await? {
-        upload.append_rows(block).await?;
-    }
-    drop(upload);
-    batches.end_copy(&record, &audience).await.map(drop)
+    batches.add_audience(&record, audience).await.map(drop)
 }
 
 /// Returns the new retry of a batch, or the retry that an earlier request has begun.
@@ -56,19 +48,13 @@ pub(super) async fn begin_retry(
     Ok(batches.begin_retry(&plan).await?.id)
 }
 
-pub(super) async fn fill_retry(
+/// Nobody has given the retry its order, as after a crash of the request's node.
+pub(super) async fn await_retry(
     engine: Engine,
     account: AccountId,
-    source: BatchId,
     retry: BatchId,
 ) -> Result<(), BatchError> {
-    let (batches, request) = (engine.batches(), RetryRequest::default());
-    let record = batches.record(account, retry).await?;
-    if record.copying.is_some() {
-        let plan = batches.plan_retry((account, source), request).await?;
-        batches.fill_retry(&plan, &record).await?;
-    }
-    Ok(())
+    engine.batches().await_order(account, retry).await.map(drop)
 }
 
 /// Succeeds when all steps are done, and all nodes have confirmed the erasure.

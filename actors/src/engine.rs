@@ -10,8 +10,8 @@ pub use zajil_cluster::{ClusterStatus, PeerStatus, Problem, ShardsStatus};
 use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 pub use zajil_storage::{
-    Cursor, DayFilter, Health, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
-    StatusCounts, StoreError, Totals, TotalsFilter,
+    Cursor, DayFilter, Health, ListFilter, ListPage, ListRequest, MessageRecord, RowWrite,
+    StatusChange, StatusCounts, StoreError, Totals, TotalsFilter,
 };
 use zajil_storage::{MessageQueries, RowStore, Store};
 use zajil_tasks::boxed;

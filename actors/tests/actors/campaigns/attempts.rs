@@ -19,6 +19,7 @@ use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::retries::finished;
 use super::*;
+use crate::support::batches::fill_retry;
 use crate::support::test_cluster::{CallFault, TestCluster};
 
 /// Returns a batch that was cancelled before its start.

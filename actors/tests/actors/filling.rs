@@ -4,6 +4,7 @@
 
 mod copies;
 mod interrupted;
+mod orders;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -11,12 +11,12 @@ use crate::support::{OPERATOR, TestServer, request};
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// Returns the path of a new draft.
-async fn create(server: &TestServer, body: Value) -> String {
+pub(crate) async fn create(server: &TestServer, body: Value) -> String {
     let draft = server.dashboard("POST", "/drafts", body).await.data();
     format!("/drafts/{}", draft["id"])
 }
 
-async fn upload(server: &TestServer, draft: &str, file: impl Into<Body>) -> KeptList {
+pub(crate) async fn upload(server: &TestServer, draft: &str, file: impl Into<Body>) -> KeptList {
     let put = request("PUT", &format!("/api/v1/dashboard{draft}/list"))
         .header("authorization", format!("Bearer {OPERATOR}"));
     let id = server.send(put.body(file.into()).unwrap()).await.data()["id"].to_string();
@@ -27,7 +27,7 @@ async fn upload(server: &TestServer, draft: &str, file: impl Into<Body>) -> Kept
     record.await.unwrap().list.unwrap()
 }
 
-async fn is_stored(server: &TestServer, list: &KeptList) -> bool {
+pub(crate) async fn is_stored(server: &TestServer, list: &KeptList) -> bool {
     let bytes = server.engine.media().read(server.account, &list.file);
     bytes.await.unwrap().is_some()
 }

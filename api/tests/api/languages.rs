@@ -358,3 +358,30 @@ async fn new_member_of_a_growing_audience_gets_their_language() {
     let shown = server.get(&format!("/batches/{id}")).await.data();
     assert_eq!(by_language(&shown, "/rows"), json!({ "en_US": 1, "ar": 1 }));
 }
+
+#[tokio::test(start_paused = true)]
+async fn follow_up_warns_that_it_drops_the_language_column() {
+    let server = TestServer::new().await;
+    let (audience, mut reminder) = (
+        rows_of(filled(&server, offer(), LIST).await, "all"),
+        offer(),
+    );
+    let with_column = crate::audiences::preview(&server, offer(), audience.clone()).await;
+    reminder["channel_template"]["language_column"].take();
+
+    let previewed = crate::audiences::preview(&server, reminder.clone(), audience.clone()).await;
+    let added = take(
+        &server,
+        create(&server, reminder.clone()).await,
+        audience.clone(),
+    )
+    .await;
+    reminder["audience"] = audience;
+    let whole = server.post("/batches", reminder).await;
+
+    for response in [previewed, added, whole] {
+        let warning = response.cause(code::LANGUAGE_COLUMN_DROPPED);
+        assert_eq!(warning["values"]["column"], "language");
+    }
+    assert!(!with_column.has_cause(code::LANGUAGE_COLUMN_DROPPED));
+}

@@ -14,9 +14,11 @@ use zajil_cluster::{
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
 use zajil_tasks::Tasks;
 
-use crate::audiences::batch;
+use crate::audience_checks::{CLUB, fates};
+use crate::audiences::{batch, create};
 use crate::contacts::import;
 use crate::support::{TestClock, TestServer};
+use crate::whole_campaigns::to_club;
 
 /// The other node is down, so nobody knows its version.
 async fn beside_absent_node(tasks: &Tasks) -> TestServer {
@@ -132,4 +134,27 @@ async fn translation_cannot_have_its_own_values() {
         "{}",
         refused.text
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn whole_campaign_is_sent_without_a_stored_order() {
+    let tasks = Tasks::new();
+    let server = beside_absent_node(&tasks).await;
+    import(
+        &server,
+        &format!("?group_id={CLUB}"),
+        "phone,name\n+966501110101,A",
+    )
+    .await;
+
+    let id = create(&server, to_club(&json!({ "start_now": true }))).await;
+
+    let record = server
+        .engine
+        .batches()
+        .record(server.account, id)
+        .await
+        .unwrap();
+    assert!(record.life.sealed && record.life.started_at.is_some());
+    assert_eq!(fates(&server, id).await, ["01 sent"]);
 }

@@ -146,7 +146,7 @@ impl World {
         }
     }
 
-    /// Takes the steps with which the console starts a draft.
+    /// Starts a draft with one request, as the console does, or with the separate steps.
     pub(super) fn start_draft(&mut self) {
         let choices = &mut Choices::new();
         if self.fill("$form", choices).is_none() {
@@ -163,6 +163,14 @@ impl World {
         }
         if draft["list"].is_null() {
             self.call("upload_draft_list", choices);
+        }
+        if self.dice.random() {
+            if self.succeeds("start_draft", choices) {
+                self.commanded.insert(self.created["start_draft"].clone());
+                let closed = choices["form"].clone();
+                self.ledger.lock().closed_drafts.insert(closed);
+            }
+            return;
         }
         if !self.create_batch(choices) {
             return;

@@ -23,7 +23,8 @@ use super::world::World;
 const WRITES: u32 = 6;
 
 /// Routes after which a batch may do what its state in a backup does not tell.
-const COMMANDS: [&str; 7] = [
+const COMMANDS: [&str; 8] = [
+    "renew_batch",
     "replace_batch",
     "start_batch",
     "resume_batch",

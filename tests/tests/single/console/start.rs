@@ -67,11 +67,11 @@ async fn overtaken_press_neither_cancels_nor_doubles_the_campaign() -> Result<()
     let scenario = Scenario::start_default().await?;
     scenario.customer.pause(scenario.instance()).await;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
-    // After an edit, the faster press makes a batch of its own.
-    for (request, revision, running) in [("/rows", 2, 1), ("/seal", 3, 2)] {
+    // The faster press may also follow an edit.
+    for (revision, running) in [(2, 1), (3, 2)] {
         let draft = prepare(&user, TWO_PEOPLE).await;
         let gate = Arc::new(Barrier::new(2));
-        let slow = press_and_wait_before(request, &user, &draft, Arc::clone(&gate));
+        let slow = press_and_wait_before("/start", &user, &draft, Arc::clone(&gate));
         let fast = async {
             gate.wait().await;
             if revision == 3 {

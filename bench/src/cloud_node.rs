@@ -11,6 +11,7 @@ use http::Method;
 use serde_json::{Value, json};
 use zajil_model::batch::MAX_INSTANCES;
 use zajil_tasks::join_all;
+use zajil_tests::browser::Browser;
 use zajil_tests::http::{RequestOptions, Response};
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
@@ -27,6 +28,7 @@ const LIST_TIMEOUT: Duration = seconds(300);
 #[derive(Debug)]
 pub(crate) struct CloudNode {
     node: Node,
+    account: u64,
     pub(crate) customer: Customer,
     instances: Vec<u64>,
 }
@@ -39,8 +41,19 @@ impl CloudNode {
         numbers: usize,
         rate: u32,
     ) -> Result<Self> {
+        let program = Program::CurrentExecutable(ZAJIL_SUBCOMMAND);
+        Self::start_as(program, folder, graph, numbers, rate).await
+    }
+
+    pub(crate) async fn start_as(
+        program: Program,
+        folder: &Path,
+        graph: &Graph,
+        numbers: usize,
+        rate: u32,
+    ) -> Result<Self> {
         let options = NodeOptions::new()
-            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
+            .run_as(program)
             .with("node.first_run", "never")
             .with("webhooks.allow_networks", "127.0.0.0/8");
         let options = match &graph.tls {
@@ -68,9 +81,16 @@ impl CloudNode {
         graph.post_statuses_to(address).await?;
         Ok(Self {
             customer: operator.customer(&account.key),
+            account: account.id,
             node,
             instances,
         })
+    }
+
+    /// Returns a browser in which a new user is signed in.
+    pub(crate) async fn browser(&self) -> Browser {
+        let (browser, operator) = (Browser::at_node(&self.node), self.node.operator());
+        browser.sign_in(&operator, self.account, "sender").await
     }
 
     pub(crate) fn process(&self) -> Result<u32> {

@@ -21,6 +21,7 @@ mod latency;
 mod memory;
 mod restart;
 mod rounds;
+mod send;
 mod webhooks;
 
 type BenchFuture = Pin<Box<dyn Future<Output = Result<()>>>>;
@@ -81,6 +82,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "contacts",
         what: "import a million contacts and filter them, beside an upload of the same rows",
         run: |run| Box::pin(contacts::run(run)),
+    },
+    Benchmark {
+        name: "send",
+        what: "from the console's Send to the first message of 200,000, beside the previous version",
+        run: |run| Box::pin(send::run(run)),
     },
     Benchmark {
         name: "campaign",

@@ -4,11 +4,16 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use anyhow::Result;
+use http::Method;
 use zajil_model::message::Lane;
 
+use crate::Customer;
 use crate::checker::Evidence;
+use crate::http::RequestOptions;
 use crate::ledger::Accepted;
 use crate::load::phone_number;
+use crate::wait::seconds;
 
 /// CSV file with the expected outcome of its rows.
 #[derive(Clone, Debug, Default)]
@@ -86,6 +91,14 @@ impl RecipientFile {
         let skipped = usize::try_from(row).unwrap_or(usize::MAX);
         std::iter::once(header).chain(lines.skip(skipped)).collect()
     }
+}
+
+/// Imports the recipients of a list as contacts of group 1.
+pub async fn import_group(customer: &Customer, list: &RecipientFile) -> Result<()> {
+    let body = RequestOptions::bytes("text/csv", list.text.clone()).timeout(seconds(600));
+    let imported = customer.call(Method::POST, "/contacts/import?group_id=1", body);
+    imported.await?.expect_status(200);
+    Ok(())
 }
 
 /// Adds the messages of batches to the evidence for the checker. Each recipient counts as an

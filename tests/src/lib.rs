@@ -8,6 +8,7 @@
 //! `tests/README.md` lists the scenarios for each guarantee.
 
 pub mod batches;
+pub mod browser;
 pub mod checker;
 pub mod claims;
 pub mod clock;

@@ -20,7 +20,7 @@ use crate::runs::{BenchOptions, print_result};
 const HEADER: &str =
     "Phone,Name,Email,Street,City,Postcode,Language,Last order,Orders,Total spent,Tier\n";
 const CITIES: [&str; 5] = ["Jeddah", "Riyadh", "Dammam", "Medina", "Abha"];
-const IMPORT: &str = "/contacts/import?group_id=1";
+pub(super) const IMPORT: &str = "/contacts/import?group_id=1";
 
 /// A list has no more rows than this.
 const MAX_ROWS: u64 = 10_000_000;
@@ -154,7 +154,10 @@ impl Shop {
 }
 
 /// Returns the requests for some rows. `path` gets the first row of each.
-fn lists(rows: Range<u32>, path: &dyn Fn(u32) -> String) -> Vec<(String, RequestOptions)> {
+pub(super) fn lists(
+    rows: Range<u32>,
+    path: &dyn Fn(u32) -> String,
+) -> Vec<(String, RequestOptions)> {
     let end = rows.end;
     let request = |first| (path(first), list(first..end.min(first + ROWS_PER_REQUEST)));
     rows.step_by(ROWS_PER_REQUEST as usize)

@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use serde_json::{Value, json};
 use zajil_tests::Cluster;
-use zajil_tests::batches::{RecipientFile, with_batch_messages};
+use zajil_tests::batches::{RecipientFile, import_group, with_batch_messages};
 use zajil_tests::checker::{self, Barrier, BarrierScope};
 use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::ClusterBuilder;
+use zajil_tests::operator::Pace;
 use zajil_tests::wait::seconds;
 
 /// Creates a batch with these rows for all instances, through one node. Returns its path.
@@ -108,5 +109,46 @@ async fn batch_is_controlled_at_any_node_and_survives_a_kill() -> Result<()> {
         others.recipients.iter().any(|phone| !got.contains(phone)),
         "nothing was cancelled"
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes"]
+async fn campaign_to_a_group_survives_the_kill_of_its_owner() -> Result<()> {
+    let builder = ClusterBuilder::new().paces(vec![Pace::new(1_000.0, 1_000)]);
+    let mut cluster = builder.start("cluster copy").await?;
+    let (group, instance) = (RecipientFile::valid(0..100_000), cluster.instances[0]);
+    import_group(&cluster.customer, &group).await?;
+    // A kill while a message leaves would make its outcome unknown.
+    cluster.customer.pause(instance).await;
+    let body = json!({
+        "name": "offer", "instance": instance, "content": "Dear {{name}}",
+        "audience": { "group_id": 1 }, "start_now": true,
+    });
+
+    let batch = cluster.customer.create_batch(&body).await;
+    // Each node is killed once, so the owner is among them.
+    for (node, rows) in [(1, 10_000), (2, 35_000), (3, 60_000)] {
+        let reached = async || {
+            let shown = cluster.customer.get(&batch).await;
+            shown.json()["data"]["taken"]
+                .as_u64()
+                .filter(|taken| *taken >= rows)
+        };
+        let taken = zajil_tests::until("rows are copied", seconds(300), reached).await;
+        assert!(taken < group.rows, "the copy has ended before the kill");
+        cluster.kill(node).await;
+        cluster.await_owned(seconds(60)).await;
+        cluster.start(node).await?;
+    }
+    cluster.await_balanced(seconds(120)).await;
+    cluster.customer.resume(instance).await;
+
+    let finished = async || state(&cluster, &batch).await;
+    zajil_tests::eventually(seconds(900), json!("finished"), finished).await;
+    let frames = cluster.whatsapp.frames();
+    let mut got = Vec::from_iter(frames.iter().map(|frame| &frame.recipient));
+    got.sort();
+    assert!(got.into_iter().eq(&group.recipients));
     Ok(())
 }

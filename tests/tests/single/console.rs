@@ -11,6 +11,7 @@ mod rehearsal;
 mod replies;
 mod results;
 mod review;
+mod send;
 mod settings;
 mod start;
 

@@ -114,6 +114,9 @@ const WORDS_AFTER_0_5: &[&str] = &[
     "contact_import",
 ];
 
+/// Version 0.6 starts a campaign with values that its contacts no longer have.
+const WORDS_AFTER_0_6: &[&str] = &["values_changed"];
+
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [
     ("", "/openapi.json"),
@@ -266,7 +269,7 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
-    let mut new_words = Vec::new();
+    let mut new_words = WORDS_AFTER_0_6.to_vec();
     if BEFORE_0_4.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
         new_words.extend(NEW_WORDS);

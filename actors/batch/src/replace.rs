@@ -153,7 +153,7 @@ impl Batches {
             let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
             *count = progress.unwrap_or_default().without_withdrawn().accepted;
         }
-        if let [1.., 0] = people {
+        if people[0] > 0 && people[1] == 0 {
             return Err(problem::nobody_left().into());
         }
         let step = ReplaceStep::GiveWay {

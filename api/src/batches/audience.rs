@@ -61,9 +61,8 @@ pub(super) async fn try_audience(
     let mut preview = batches
         .preview_record(record, caller.marketing_caps())
         .await?;
-    let mut rows = batches
-        .audience_rows(preview.record(), kept, &audience)
-        .await?;
+    let record = preview.record().clone();
+    let mut rows = batches.audience_rows(&record, kept, &audience).await?;
     let (mut columns, mut is_partial) = (ListColumns::default(), false);
     loop {
         rows.cells.tally.survey.counts_all = true;
@@ -71,9 +70,7 @@ pub(super) async fn try_audience(
             if !preview.begins_again() {
                 break;
             }
-            rows = batches
-                .audience_rows(preview.record(), kept, &audience)
-                .await?;
+            rows = batches.audience_rows(&record, kept, &audience).await?;
             continue;
         };
         is_partial = extent.is_reached(&preview);

@@ -81,9 +81,7 @@ async fn press(run: &BenchOptions, program: Program, rows: u32) -> Result<Waits>
         .with("sec-fetch-site", "same-origin")
         .timeout(seconds(3_600));
     let pressed = user.call("POST", &format!("{draft}/start"), form).await;
-    let page = pressed
-        .header("location")
-        .with_context(|| pressed.text())?;
+    let page = pressed.header("location").with_context(|| pressed.text())?;
     ensure!(page.contains("/campaigns/"), "the press leads to {page}");
     user.get(page).await.expect_status(200);
     let page_seconds = (now() - began).as_secs_f64();

@@ -22,12 +22,12 @@ pub struct AudienceRows<'a> {
 
 impl Batches {
     #[boxed]
-    pub async fn audience_rows<'a>(
-        &'a self,
+    pub async fn audience_rows(
+        &self,
         record: &BatchRecord,
         kept: Option<Kept>,
-        audience: &'a Audience,
-    ) -> Result<AudienceRows<'a>, BatchError> {
+        audience: &Audience,
+    ) -> Result<AudienceRows<'_>, BatchError> {
         if audience.batches.iter().any(|rows| rows.batch == record.id) {
             return Err(problem::audience_is_own_batch().in_field("batches").into());
         }

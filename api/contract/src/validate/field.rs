@@ -160,7 +160,11 @@ pub fn number_text(value: JsonValue<'_>) -> Result<Cow<'_, str>, Problem> {
 
 /// Reads a phone number as people write it.
 pub fn read_phone(text: &str, country: Option<Country>) -> Result<Phone, Problem> {
-    Phone::read(text, country).or_else(|error| old_ivorian(text, error.into()))
+    Phone::read(text, country).or_else(|error| match read_address(text, country) {
+        // An address may also be a number in a form that only older accounts have.
+        Ok(Address::Phone(phone)) => Ok(phone),
+        _ => Err(not_valid(error.into())),
+    })
 }
 
 /// Reads a phone number or user id that selects stored data. Accepts more than [`read_address`]

@@ -15,6 +15,7 @@ scenario("each language has its own picture and words, also in a follow-up", asy
   await site.addShop();
   await addTranslation(user, "en_US", "Hello {{name}}, our sale begins.", [20, 90, 200]);
   await addTranslation(user, "ar", "أهلاً {{name}}، بدأت التخفيضات.", [20, 140, 70]);
+  await user.open("/templates?instance=shop&search=sale");
   await user.page.locator(".card .bubble img").nth(1).waitFor();
   await chooseFiles(user);
   await enterValues(user);
@@ -46,7 +47,8 @@ async function addTranslation(user, language, body, colour) {
   await user.open("/templates/editor?instance=shop");
   await upload(user, "media_id", `${language}.png`, colour);
   await user.fill({ name: "sale", language, body, "examples.name": "Sara" });
-  await user.follow("css=form[action$=editor] button.primary");
+  await user.press("Submit for review");
+  await user.follow("Close");
 }
 
 /** @param {User} user */
@@ -96,7 +98,7 @@ async function send(user, earlier) {
   await user.continueTo("Review");
   await user.follow("css=button:has([data-sends=now]:visible)");
   await until("all messages", () => user.site.ledger().length === earlier + 3);
-  await user.sees("3", '.figures a[href$="=read"]');
+  await user.sees("3", '.figures > :has([href$="=read"])');
   const sent = user.site.ledger().slice(earlier);
   return [SARA, NAMELESS, TOM].map((phone) => {
     const template = sent.find((it) => it.recipient === phone)?.body?.template;

@@ -165,7 +165,13 @@ async fn files_stay_with_their_languages_through_replacement_and_retry() {
 
     let path = format!("/batches/{id}/content");
     let content = server.dashboard("GET", &path, Value::Null).await.data();
-    let replaced = post(&server, id, "replace", json!({ "only": ["Name=*"] })).await;
+    let replaced = post(
+        &server,
+        id,
+        "replace",
+        json!({ "only": ["Name=A", "Name=C"] }),
+    )
+    .await;
     let replaced = BatchId::new(replaced.data()["id"].as_u64().unwrap()).unwrap();
     let retry = cancel_and_retry(&server, replaced).await;
 

@@ -70,7 +70,7 @@ const COLUMNS: &[Column<BatchDetail>] = &[
 ];
 
 /// The lines of a retry below its campaign. Its counts are part of those of the campaign.
-const RETRY_FIELDS: [&str; 3] = ["done by", "starts", "ends"];
+const RETRY_FIELDS: [&str; 4] = ["taken", "done by", "starts", "ends"];
 
 pub fn text(detail: &BatchDetail) -> String {
     text_with_note(detail, None)
@@ -91,11 +91,7 @@ pub(super) fn text_with_retry(campaign: &CampaignDetail, retry: &BatchDetail) ->
     let (id, state) = (retry.batch.id, shown(&retry.batch.state));
     let fields = output::fields(retry, COLUMNS).into_iter();
     let fields = Vec::from_iter(fields.filter(|(title, _)| RETRY_FIELDS.contains(title)));
-    let heading = format!(
-        "Retry {id} ({state}, {} rows)\n{}",
-        retry.taken,
-        lines(&fields)
-    );
+    let heading = format!("Retry {id} ({state})\n{}", lines(&fields));
     let mut paragraphs = vec![text_with_note(first, Some(note)), heading];
     paragraphs.extend(delays(retry));
     let has_steps = |steps: &String| !steps.is_empty() && retry.template_change.is_none();

@@ -66,7 +66,7 @@ impl BatchJob {
     }
 
     /// Whether the instances must be notified.
-    pub(super) const fn notifies_instances(&self) -> bool {
+    pub(super) fn notifies_instances(&self) -> bool {
         match self {
             Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..) => {
                 false

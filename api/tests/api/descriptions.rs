@@ -177,7 +177,10 @@ async fn send_examples(path: &str, base: &str) -> usize {
         )
         .await;
     let (mut sent, mut ids) = (0, BTreeMap::<&str, String>::new());
-    for (path, item) in members(&document["paths"]) {
+    // The start of a draft deletes it.
+    let mut paths = Vec::from_iter(members(&document["paths"]));
+    paths.sort_by_key(|(path, _)| *path == "/drafts/{id}/start");
+    for (path, item) in paths {
         let collection = path.split('/').nth(1).unwrap();
         for (method, operation) in members(item) {
             let name = operation["operationId"].as_str().unwrap();

@@ -25,7 +25,7 @@ async fn batch_count(server: &TestServer) -> Value {
 }
 
 async fn create_with_key(server: &TestServer, body: &Value) -> TestResponse {
-    let post = request("POST", "/api/v1/integration/batches")
+    let post = request("POST", "/integration/v1/batches")
         .header("x-api-key", &server.key)
         .header("content-type", "application/json")
         .header("idempotency-key", "offer");
@@ -118,7 +118,7 @@ async fn mistake_in_the_request_creates_nothing() {
     let body = to_club(&json!({}));
     assert_eq!(
         server
-            .call_with(&key, "POST", "/batches", body)
+            .call_with("POST", "/batches", &key, body)
             .await
             .status,
         403
@@ -157,7 +157,7 @@ async fn key_finds_its_campaign_after_a_crash() {
     let scope = Scope {
         account: server.account,
         method: "POST",
-        path: "/api/v1/integration/batches",
+        path: "/integration/v1/batches",
         key: "offer",
     };
     let bytes = body.to_string().into_bytes();

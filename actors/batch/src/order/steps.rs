@@ -20,14 +20,17 @@ pub(crate) enum OrderStep {
     },
     /// The order cannot be carried out.
     Fail { why: Problem, cancels: bool },
+    /// A step that applies only while the copy is still abandoned.
+    Adopt(Box<Self>),
 }
 
 impl OrderStep {
-    pub(crate) const fn notifies_instances(&self) -> bool {
+    pub(crate) fn notifies_instances(&self) -> bool {
         match self {
             Self::Place(..) => false,
             Self::Finish { may_start, .. } => *may_start,
             Self::Fail { cancels, .. } => *cancels,
+            Self::Adopt(step) => step.notifies_instances(),
         }
     }
 
@@ -39,6 +42,8 @@ impl OrderStep {
     ) -> Result<CommandEffect, BatchError> {
         match self {
             Self::Place(order, after) => return record.place(order, *after),
+            Self::Adopt(step) if record.lacks_order() => return step.apply(record, progress, now),
+            Self::Adopt(_) => return Ok(CommandEffect::Unchanged),
             _ if record.life.state.is_ended() => return Ok(CommandEffect::Unchanged),
             Self::Finish { checked_at, .. } => record.finish_order(*checked_at, progress, now)?,
             Self::Fail { why, cancels } => {

@@ -162,7 +162,7 @@ impl Worker {
             (None, Some(audience)) if !audience.is_empty() => place(Order::addition(audience)),
             _ => fail(problem::list_gone()),
         };
-        self.apply(record, step).await
+        self.apply(record, OrderStep::Adopt(Box::new(step))).await
     }
 
     async fn apply(&self, record: &BatchRecord, step: OrderStep) -> Result<(), BatchError> {

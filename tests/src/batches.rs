@@ -97,7 +97,7 @@ impl RecipientFile {
 pub async fn import_group(customer: &Customer, list: &RecipientFile) -> Result<()> {
     let body = RequestOptions::bytes("text/csv", list.text.clone()).timeout(seconds(600));
     let imported = customer.call(Method::POST, "/contacts/import?group_id=1", body);
-    imported.await?.expect_status(200);
+    imported.await?.expect_status(201);
     Ok(())
 }
 

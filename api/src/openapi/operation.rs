@@ -48,7 +48,12 @@ const BODY_REFUSALS: [(u16, &str); 3] = [
 ];
 
 /// Routes that the Integration API got later. They keep their released ids in the Dashboard API.
-const RELEASED_FOR_DASHBOARD: [&str; 2] = ["export_contacts", "export_suppressions"];
+const RELEASED_FOR_DASHBOARD: [&str; 4] = [
+    "export_contacts",
+    "export_suppressions",
+    "get_campaign",
+    "list_batch_progress",
+];
 
 const FAILURE: Content = Content::json::<Failure>();
 

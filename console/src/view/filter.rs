@@ -78,6 +78,11 @@ impl Filter {
         Err(Failure::field(&rule.field("column"), &text))
     }
 
+    /// The columns of all rules, also of those that have no value yet.
+    pub(crate) fn columns(&self) -> Vec<&str> {
+        Vec::from_iter(self.rules.iter().map(|rule| rule.column.as_str()))
+    }
+
     pub(crate) fn has_column(&self, column: &str) -> bool {
         self.rules.iter().any(|rule| rule.column == column)
     }

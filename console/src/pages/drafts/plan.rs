@@ -202,6 +202,7 @@ impl Plan {
             .audience(&self.audience)
             .replaces(self.edited.as_ref().map(|edited| edited.batch_id))
             .same_people(self.source() == KEPT_LIST)
+            .filter_columns(self.filter.columns())
             .worksheet(self.visit.form.optional("worksheet"))
             .with_hidden_rows(self.visit.form.has("hidden_rows"))
     }

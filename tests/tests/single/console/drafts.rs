@@ -135,14 +135,13 @@ async fn start_with_more_people_than_its_button_asks_again() -> Result<()> {
     assert!(review().await.contains(r#"name="people" value="1""#));
     join(2).await;
 
-    assert_eq!(press(1).await, draft);
-    assert_eq!(
-        api(&scenario, "GET", "/batches", Value::Null).await["total"],
-        0
-    );
+    let campaign = press(1).await;
 
-    assert!(review().await.contains(r#"name="people" value="2""#));
-    let started = batch(&scenario, &press(2).await).await;
+    assert!(batch(&scenario, &campaign).await["started_at"].is_null());
+    let page = user.get(&campaign).await.text();
+    assert_has(&page, r#"name="people" value="2""#);
+    target(user.post(&format!("{campaign}/start"), "people=2").await);
+    let started = batch(&scenario, &campaign).await;
     assert!(started["started_at"].is_string() && started["taken"] == 2);
     Ok(())
 }

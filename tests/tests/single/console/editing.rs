@@ -113,7 +113,9 @@ async fn edit_keeps_the_list_and_sends_only_the_new_text() -> Result<()> {
     }
 
     let draft = target(user.post(&format!("{scheduled}/edit"), "").await);
-    assert_eq!(target(user.get(&scheduled).await), draft);
+    assert!(batch(&scenario, &scheduled).await["start_at"].is_null());
+    let again = user.post(&format!("{scheduled}/edit"), "").await;
+    assert_eq!(target(again), draft);
     user.post(
         &draft,
         "name=Monday&instance=number-0&content=Bye+{{child}}",

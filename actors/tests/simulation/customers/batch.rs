@@ -209,6 +209,7 @@ impl SimulatedBatch {
             suppressed: 0,
             refused: refused.len() as u64,
             copied: None,
+            bookmark: None,
         };
         (accepted, refused, progress)
     }

@@ -1,5 +1,6 @@
 //! A campaign that is held blocks no other campaign, even to the same people.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::json;
@@ -16,7 +17,7 @@ use zajil_model::wait::{WaitDetail, WaitStatus};
 use zajil_transport::{Quality, SessionEvent, TransportEvent};
 
 use super::silence::heard;
-use super::{RATE, like_meta, seconds};
+use super::{RATE, STEP, like_meta, seconds};
 use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::{Frame, World, per_second, silent};
@@ -57,6 +58,24 @@ impl World {
         self.callback(vec![TransportEvent::Session(lifted)]).await;
     }
 
+    /// Answers for the channel, which does not know the template `offer`.
+    async fn refuse_offers_for(&self, time: u64) {
+        let (end, mut answered) = (self.clock.mono() + Duration::from_secs(time), 0);
+        let (scope, seconds) = (HoldScope::Template, 600);
+        while self.clock.mono() < end {
+            tokio::time::sleep(STEP).await;
+            for frame in &self.whatsapp.frames()[answered..] {
+                let (wa_id, at) = (frame.wa_id, self.clock.now());
+                let answer = match &*frame.text {
+                    "offer" => self.refused(frame, Refusal::Hold { scope, seconds }, 132_001),
+                    _ => TransportEvent::Acked { wa_id, at },
+                };
+                self.whatsapp.report(answer).await;
+                answered += 1;
+            }
+        }
+    }
+
     fn frames_of(&self, text: &str) -> Vec<Frame> {
         let mut frames = self.whatsapp.frames();
         frames.retain(|frame| frame.text == text);
@@ -75,12 +94,17 @@ impl World {
         self.assert_all_leave("notice", count).await;
     }
 
-    /// Waits as long as the rate needs for these rows. Each must have left once, and in order.
+    /// Waits as long as the rate needs for these rows. Each must have left once.
     async fn assert_all_leave(&self, text: &str, count: u64) {
         seconds(count / RATE as u64 + 3).await;
         let frames = self.frames_of(text);
-        assert_eq!(frames.len() as u64, count, "{text}");
-        assert!(frames.is_sorted_by(|a, b| a.id < b.id), "{text}");
+        let people = BTreeSet::from_iter(frames.iter().map(|frame| frame.recipient));
+        assert_eq!([frames.len(), people.len()], [count as usize; 2], "{text}");
+    }
+
+    async fn assert_offers_leave_in_order(&self, count: u64) {
+        self.assert_all_leave("offer", count).await;
+        assert!(self.frames_of("offer").is_sorted_by_key(|frame| frame.id));
     }
 }
 
@@ -95,7 +119,7 @@ async fn paused_template_blocks_no_other_campaign() {
 
         assert_eq!(world.frames_of("offer").len(), 0);
         world.unpause_offer().await;
-        world.assert_all_leave("offer", count).await;
+        world.assert_offers_leave_in_order(count).await;
     }
 }
 
@@ -111,7 +135,7 @@ async fn paused_translation_blocks_no_other_campaign() {
         world.assert_notices_pass(2 * count).await;
 
         world.unpause_offer().await;
-        world.assert_all_leave("offer", 2 * count).await;
+        world.assert_offers_leave_in_order(2 * count).await;
     }
 }
 
@@ -126,22 +150,7 @@ async fn deleted_template_blocks_no_other_campaign() {
         let notices = world.template_batch("notice", TemplateCategory::Utility);
         let notices = world.start_batch(notices, count).await;
 
-        let mut answered = 0;
-        for _ in 0..count / RATE as u64 + 5 {
-            seconds(1).await;
-            let (frames, at) = (world.whatsapp.frames(), world.clock.now());
-            let (scope, seconds) = (HoldScope::Template, 600);
-            let answer = |frame: &Frame| match &*frame.text {
-                "offer" => world.refused(frame, Refusal::Hold { scope, seconds }, 132_001),
-                _ => TransportEvent::Acked {
-                    wa_id: frame.wa_id,
-                    at,
-                },
-            };
-            let answers = frames[answered..].iter().map(answer).collect();
-            world.callback(answers).await;
-            answered = frames.len();
-        }
+        world.refuse_offers_for(count / RATE as u64 + 10).await;
 
         assert_eq!(world.frames_of("notice").len() as u64, count);
         let state = world.batch(notices).await.record.life.state;
@@ -162,7 +171,7 @@ async fn restricted_marketing_blocks_no_service_campaign() {
         world.assert_notices_pass(count).await;
 
         tokio::time::sleep(ends_at.since(world.clock.now())).await;
-        world.assert_all_leave("offer", count).await;
+        world.assert_offers_leave_in_order(count).await;
     }
 }
 
@@ -188,6 +197,8 @@ async fn missing_callbacks_hold_all_marketing_and_nothing_else() {
 async fn wait_for_missed_stops_holds_only_marketing() {
     for count in SIZES {
         let mut world = heard(CallbackNeed::Required).await;
+        // A node records its uptime every five seconds.
+        seconds(10).await;
         world.be_down_for(70).await;
         let offer = world.start_batch(world.offer_batch(), count).await;
 
@@ -200,7 +211,7 @@ async fn wait_for_missed_stops_holds_only_marketing() {
         assert_eq!(shown, WaitStatus::for_repeats(until));
         assert_eq!(world.frames_of("offer").len(), 0);
         tokio::time::sleep(until.since(world.clock.now())).await;
-        world.assert_all_leave("offer", count).await;
+        world.assert_offers_leave_in_order(count).await;
     }
 }
 

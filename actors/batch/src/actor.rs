@@ -231,7 +231,10 @@ impl BatchActor {
                     return Err(why.into());
                 }
                 // Whoever resumes the batch in spite of its old values wants them to be sent.
-                record.life.awaits_first_check &= !(resumes && record.is_paused_by_values());
+                if resumes && record.is_paused_by_values() {
+                    record.life.awaits_first_check = false;
+                    record.life.was_paused_by_check = false;
+                }
                 record.life.command_after(*after, *command, now)?
             }
             BatchJob::Change(change, _) => change.apply(record, now)?,

@@ -163,7 +163,7 @@ impl BatchRecord {
     }
 
     /// A start time that has passed would start the batch again at once. A later one stays.
-    fn drop_due_start(&mut self, now: Timestamp) {
+    pub(super) fn drop_due_start(&mut self, now: Timestamp) {
         self.start_at = self.start_at.filter(|at| *at > now);
     }
 }

@@ -1,9 +1,9 @@
 //! The requests that give an order: for a whole campaign, for a retry, or to add an audience.
 
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::BatchCommand;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::order::{Kept, Order, Source, Start, StoredList};
+use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::RowWrite;
@@ -123,9 +123,14 @@ impl Batches {
             return Ok(None);
         }
         let done = self.carry_out_here(&record, &order).await;
-        if matches!(done, Err(BatchError::Field(_) | BatchError::NotPossible(_))) {
-            self.command(record.account, record.id, BatchCommand::Cancel)
-                .await?;
+        // Nobody would go on with the copy. An edit may already have taken the place of its draft.
+        let is_refused = matches!(done, Err(BatchError::Field(_) | BatchError::NotPossible(_)));
+        if is_refused || (done.is_err() && order.replaces.is_none()) {
+            let left = self.record(record.account, record.id).await?;
+            if left.life.state == BatchState::Draft {
+                self.command(record.account, record.id, BatchCommand::Cancel)
+                    .await?;
+            }
         }
         done.map(Some)
     }

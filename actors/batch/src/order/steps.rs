@@ -42,7 +42,13 @@ impl OrderStep {
     ) -> Result<CommandEffect, BatchError> {
         match self {
             Self::Place(order, after) => return record.place(order, *after),
-            Self::Adopt(step) if record.lacks_order() => return step.apply(record, progress, now),
+            Self::Adopt(step) if record.lacks_order() => {
+                // Its sender may have given up on a start that is overdue, and sent another batch.
+                if record.life.state == BatchState::Draft {
+                    record.drop_due_start(now);
+                }
+                return step.apply(record, progress, now);
+            }
             Self::Adopt(_) => return Ok(CommandEffect::Unchanged),
             _ if record.life.state.is_ended() => return Ok(CommandEffect::Unchanged),
             Self::Finish { checked_at, .. } => record.finish_order(*checked_at, progress, now)?,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::backoff::Backoff;
+use zajil_model::batch::BatchState;
 use zajil_model::batch::order::{Order, Source, Start};
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::AbortOnDrop;
@@ -103,18 +104,21 @@ impl Worker {
 
     async fn attempt(&self, record: &BatchRecord, order: &Order) -> Result<(), BatchError> {
         let (batches, clock) = (&self.batches, &self.batches.0.ports.clock);
-        let began_at = clock.now();
+        let (began_at, was_held) = (clock.now(), batches.0.ports.instances.is_sending_held());
         let mut report = batches.copy(record, order, Runner::Owner).await?;
         report.is_whole = order.seals && order.replaces.is_none() && order.source != Source::Retry;
-        // Kept rows and inherited definitions are only judged by a check.
+        // Kept rows and inherited definitions are only judged by a check. After a restore, the
+        // contacts may be outdated until sending is released.
         let is_fresh = report.before.rows_received == 0
+            && !was_held
             && record.inherited.is_empty()
             && matches!(order.source, Source::Audience(None, _) | Source::List(_));
         self.shared.order.lock().finish(report, began_at);
         if order.start != Start::Separate {
             Box::pin(batches.review_before_sending(record.account, record.id)).await?;
         }
-        if let Some(old) = order.replaces {
+        let is_cancelled = self.shared.record().open_order().is_none();
+        if let Some(old) = order.replaces.filter(|_| !is_cancelled) {
             batches.displace(record, old).await?;
         }
         let finish = OrderStep::Finish {
@@ -143,7 +147,7 @@ impl Worker {
         }
     }
 
-    /// Nobody knows any more whether the batch was meant to start, so it only gets its rows.
+    /// Nobody knows any more whether the batch should still be sent, so only a draft gets its rows.
     async fn complete_abandoned(&self, record: &BatchRecord) -> Result<(), BatchError> {
         let fail = |why| OrderStep::Fail { why, cancels: true };
         let place = |order| OrderStep::Place(Box::new(order), record.life.commands);
@@ -151,13 +155,16 @@ impl Worker {
             (Some(old), _) => {
                 let old = self.batches.record(record.account, old).await?;
                 if old.replaced_by() == Some(record.id) {
+                    let now = self.batches.0.ports.clock.now();
+                    let start_at = old.start_at.filter(|at| *at > now);
                     return self
                         .batches
-                        .take_over(record, old.start_at, old.life.sealed)
+                        .take_over(record, start_at, old.life.sealed)
                         .await;
                 }
                 fail(problem::replacement_unfinished(old.id))
             }
+            _ if record.life.state != BatchState::Draft => fail(problem::copy_after_start()),
             _ if record.retry_of.is_some() => place(Order::retry()),
             (None, Some(audience)) if !audience.is_empty() => place(Order::addition(audience)),
             _ => fail(problem::list_gone()),

@@ -90,7 +90,9 @@ impl Batches {
         account: AccountId,
         id: BatchId,
     ) -> Result<BatchView, BatchError> {
-        self.ask_about_order(account, id).await?;
+        if self.0.ports.orders.is_upgraded().await {
+            self.ask_about_order(account, id).await?;
+        }
         self.get(account, id).await
     }
 

@@ -308,7 +308,10 @@ impl RetryPlan {
         let life = &attempt.life;
         match (attempt.retry_of, selection) {
             (None, _) if attempt.is_incomplete() => {
-                return Err(problem::follow_up_incomplete(attempt.id).into());
+                return Err(match attempt.copy_failure {
+                    Some(_) => problem::follow_up_stopped(attempt.id).into(),
+                    None => problem::follow_up_incomplete(attempt.id).into(),
+                });
             }
             (_, Some(selection)) if attempt.is_incomplete() => {
                 self.senders.clone_from(&attempt.senders);

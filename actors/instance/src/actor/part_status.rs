@@ -137,15 +137,13 @@ impl PartStatus {
             .state()
             .is_none_or(|known| known.revision <= state.revision && *known != state);
         let known = self.state().map(|known| known.rules.checked_until);
+        // The first state that an actor reads does not tell whether the rows have waited since.
         if let Some(until) = state.rules.checked_until
             && is_news
             && until > now
-            && known != Some(Some(until))
+            && known.is_some_and(|known| known != Some(until))
         {
-            // The first state that an actor reads may be old.
-            let began_at = until - CHECK_LASTS;
-            self.freshness
-                .on_checked(began_at, known.map_or(began_at, |_| now));
+            self.freshness.on_checked(until - CHECK_LASTS, now);
         }
         let state = match &mut self.state {
             Some(known) if !is_news => known,

@@ -79,6 +79,8 @@ const RELEASED: &[(u16, &str)] = &[
     (320, "CheckAgain"),
     (321, "GetObstacle"),
     (345, "ReleaseGroup"),
+    (350, "PlaceOrder"),
+    (351, "AwaitOrder"),
 ];
 
 /// Numbers of requests that were removed. A node of an earlier version may still send them.

@@ -148,7 +148,7 @@ async fn start_that_a_copy_prevents_is_reported_once() {
     batches.begin_copy(&draft, &audience).await.unwrap();
     let slow_copy = batches.upload(account, draft.id, 0).await.unwrap();
 
-    tokio::time::sleep(Duration::from_secs(200)).await;
+    tokio::time::sleep(Duration::from_secs(205)).await;
 
     let overdue = batches.record(account, draft.id).await.unwrap();
     assert_eq!(

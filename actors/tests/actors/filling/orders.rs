@@ -213,6 +213,8 @@ async fn abandoned_copy_without_an_order_is_completed() {
     let shop = Shop::new(1).await;
     let (batches, audience) = (shop.cluster.engine(1).batches(), shop.earlier_rows().await);
     let new = NewBatch {
+        // This time passes while the copy is abandoned, so the batch must not start by itself.
+        start_at: Some(shop.cluster.engine(1).clock().now() + Duration::from_secs(5)),
         duplicates: Duplicates::Keep,
         ..shop.batch()
     };

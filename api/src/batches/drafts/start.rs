@@ -33,17 +33,16 @@ pub(super) async fn start_draft(call: &Call<StartDraft>) -> Answer<BatchDetail> 
         {
             return Err(problem::batch_outdated().into());
         }
-        None => match Box::pin(create(
-            call,
-            &draft,
-            body.campaign.unwrap_or_default(),
-            report,
-        ))
-        .await
-        {
-            Ok(id) => id,
-            Err(error) => find(call, call.id).await?.batch.ok_or(error)?,
-        },
+        None => {
+            let (campaign, mut own) = (body.campaign.unwrap_or_default(), None);
+            match Box::pin(create(call, &draft, (campaign, report), &mut own)).await {
+                Ok(id) => id,
+                Err(error) => {
+                    let winner = find(call, call.id).await?.batch;
+                    winner.filter(|id| own != Some(*id)).ok_or(error)?
+                }
+            }
+        }
     };
     show_created(call, id).await
 }
@@ -84,15 +83,15 @@ pub(super) async fn find_campaign(
     Ok((request, warnings))
 }
 
+/// Notes the id of the batch in `own` before it stores anything.
 async fn create(
     call: &Context,
     draft: &DraftRecord,
-    body: DraftTrial,
-    report: ValidationReport,
+    body: (DraftTrial, ValidationReport),
+    own: &mut Option<BatchId>,
 ) -> Answer<BatchId> {
     let (batches, last_attempt) = (call.batches(), Some(call.now() + MAX_BATCH_AGE));
-    let (request, warnings) =
-        Box::pin(find_campaign(call, draft, (body, report), last_attempt)).await?;
+    let (request, warnings) = Box::pin(find_campaign(call, draft, body, last_attempt)).await?;
     let takes_list = matches!(request.recipients, Recipients::List(_));
     let list_name = match (&request.recipients, &request.replaces) {
         (Recipients::Same, Some(old)) => batches.provenance(old.id).await?.list_name,
@@ -104,7 +103,7 @@ async fn create(
     };
     let planned = batches.plan(call.account, None, request).await?;
     batches.try_first_rows(&planned).await?;
-    let id = planned.record.id;
+    let id = *own.insert(planned.record.id);
     let closing = call
         .drafts()
         .closing(call.account, draft, id, takes_list)

@@ -44,8 +44,12 @@ pub(crate) async fn reopen(visit: &Visit) -> Outcome {
     let mut forms = origin::of_edited(&batch, &content);
     forms.insert(EDITED.to_owned(), edited.encoded_without(&[]));
     // The draft comes first, so that a campaign stays scheduled if the account has too many drafts.
-    let draft = match content.reopened_as {
-        Some(id) if api.find(GetDraft::call(id)).await?.is_some() => id,
+    let earlier = match content.reopened_as {
+        Some(id) => api.find(GetDraft::call(id)).await?,
+        None => None,
+    };
+    let draft = match earlier {
+        Some(draft) if draft.batch_id.is_none() => draft.id,
         _ => {
             api.get(CreateDraft::call(
                 NewDraft::fields().forms(forms).reopens(batch.id),

@@ -194,7 +194,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     {
         args.filter.ask_date_order(error)?;
     }
-    let (id, request) = loop {
+    let (id, request, has_start) = loop {
         match Box::pin(fill(client, &args, json)).await {
             Err(error) if args.resume.is_none() => args.filter.ask_date_order(error)?,
             filled => break filled?,
@@ -206,7 +206,12 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         "no row can be sent: campaign {id} has no recipients"
     );
     let batch = &detail.batch;
-    let is_due = batch.state == BatchState::Draft && !args.draft && batch.start_at.is_none();
+    // Somebody else has withdrawn a start that the engine had and did not refuse.
+    let is_withdrawn = has_start && batch.start_refusal.is_none();
+    let is_due = batch.state == BatchState::Draft
+        && !args.draft
+        && batch.start_at.is_none()
+        && !is_withdrawn;
     let is_wanted = !is_due || confirm::is_wanted(client, &args, request, &detail, json).await?;
     if is_due && is_wanted {
         start(client, id, &args.times).await?;
@@ -236,12 +241,13 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     progress::follow(client, id, json).await
 }
 
-/// Creates the batch unless it exists, and adds its rows. Also returns the request that created it.
+/// Creates the batch unless it exists, and adds its rows. Also returns the request that created it,
+/// and whether the engine has got the start with that request.
 async fn fill(
     client: &NodeClient,
     args: &SendArgs,
     json: bool,
-) -> Result<(u64, Option<Fields<NewBatch>>)> {
+) -> Result<(u64, Option<Fields<NewBatch>>, bool)> {
     let read = async |id: u64| anyhow::Ok(client.call(GetBatch::call(id)).await?.data);
     let existing = match &args.resume {
         Some(named) => Some(read(lookup::campaign(client, named).await?.first).await?),
@@ -269,7 +275,7 @@ async fn fill(
                 audience::watch_copy(client, created)
                     .await?
                     .warn(&read(id).await?);
-                return Ok((id, Some(request)));
+                return Ok((id, Some(request), starts_unasked(args, json)));
             }
             (created.batch.id, Some(request))
         }
@@ -297,7 +303,7 @@ async fn fill(
         eprintln!("cancelled the incomplete campaign {id}");
     }
     added?.warn(&read(id).await?);
-    Ok((id, request))
+    Ok((id, request, false))
 }
 
 async fn start(client: &NodeClient, id: u64, times: &TimeOptions) -> Result<()> {
@@ -393,6 +399,10 @@ pub(super) fn request(
         .given(times.end_at.as_ref(), |body, time| body.end_at(time))
 }
 
+fn starts_unasked(args: &SendArgs, json: bool) -> bool {
+    !args.draft && !confirm::may_ask(args, json)
+}
+
 /// Leaves the start to a later request while the batch lacks its file, or its sender may be asked.
 fn for_creation(
     args: &SendArgs,
@@ -404,9 +414,7 @@ fn for_creation(
         .clone()
         .given(audience, |body, people| body.audience(people));
     match args.times.start() {
-        _ if audience.is_none() || args.draft || confirm::may_ask(args, json) => {
-            body.start_at(Value::Null)
-        }
+        _ if audience.is_none() || !starts_unasked(args, json) => body.start_at(Value::Null),
         Some(_) => body,
         None => body.start_now(true),
     }

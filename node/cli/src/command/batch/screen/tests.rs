@@ -75,7 +75,7 @@ fn each_kind_of_unsent_row_has_its_command() {
         "deleted_instances": ["shop"],
     });
     let large = json!({"retry_options": option("cancelled", true), "attempts": [8]});
-    let failure = json!({"code": "list_gone", "message": "The list is gone."});
+    let failure = json!({"code": "list_gone", "message": "The list is gone.", "values": {}});
     let copy = |paused, failure| json!({"starts": true, "paused": paused, "failure": failure});
     for (batch, command) in [
         (

@@ -54,6 +54,8 @@ export class BatchesResource extends api.BatchesApi {
 
     readonly getCampaignRefusals = this.getBatchRefusals;
 
+    readonly renewCampaign = this.renewBatch;
+
     readonly replaceCampaign = this.replaceBatch;
 
     readonly getCampaignReport = this.getBatchReport;
@@ -77,6 +79,15 @@ export class BatchesResource extends api.BatchesApi {
     readonly startCampaign = this.startBatch;
 
     readonly testCampaign = this.testBatch;
+
+    /** Yields the entries of all pages of `listBatchProgress`. */
+    iterBatchProgress(request: Omit<api.ListBatchProgressRequest, 'page'> = {}, init?: RequestInit | api.InitOverrideFunction): AsyncGenerator<api.CountedBatch, void> {
+        return entries((cursor) => this.listBatchProgress({ ...request, cursor }, init), (page) => page.data, request.cursor);
+    }
+
+    readonly listCampaignProgress = this.listBatchProgress;
+
+    readonly iterCampaignProgress = this.iterBatchProgress;
 }
 
 export class ContactsResource extends api.ContactsApi {

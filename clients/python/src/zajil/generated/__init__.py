@@ -37,6 +37,7 @@ __all__ = [
     "Ban",
     "Batch",
     "BatchChange",
+    "BatchCopy",
     "BatchDetail",
     "BatchDetailResponse",
     "BatchPage",
@@ -54,6 +55,8 @@ __all__ = [
     "BulkSentResponse",
     "ButtonBody",
     "ButtonTaps",
+    "CampaignDetail",
+    "CampaignDetailResponse",
     "Change",
     "ChangeReason",
     "ChangeScope",
@@ -96,6 +99,9 @@ __all__ = [
     "Cost",
     "CostItem",
     "CostSum",
+    "CountedBatch",
+    "CountedBatches",
+    "CountedBatchesResponse",
     "CurrentKey",
     "CurrentQuota",
     "DateOrder",
@@ -288,6 +294,7 @@ __all__ = [
     "TestMessage",
     "TestMessageListResponse",
     "TimeZoneRows",
+    "TranslationValues",
     "TransportSettings",
     "TypingNotice",
     "TypingState",
@@ -356,6 +363,7 @@ if TYPE_CHECKING:
     from zajil.generated.models.ban import Ban as Ban
     from zajil.generated.models.batch import Batch as Batch
     from zajil.generated.models.batch_change import BatchChange as BatchChange
+    from zajil.generated.models.batch_copy import BatchCopy as BatchCopy
     from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
     from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
     from zajil.generated.models.batch_page import BatchPage as BatchPage
@@ -373,6 +381,8 @@ if TYPE_CHECKING:
     from zajil.generated.models.bulk_sent_response import BulkSentResponse as BulkSentResponse
     from zajil.generated.models.button_body import ButtonBody as ButtonBody
     from zajil.generated.models.button_taps import ButtonTaps as ButtonTaps
+    from zajil.generated.models.campaign_detail import CampaignDetail as CampaignDetail
+    from zajil.generated.models.campaign_detail_response import CampaignDetailResponse as CampaignDetailResponse
     from zajil.generated.models.change import Change as Change
     from zajil.generated.models.change_reason import ChangeReason as ChangeReason
     from zajil.generated.models.change_scope import ChangeScope as ChangeScope
@@ -415,6 +425,9 @@ if TYPE_CHECKING:
     from zajil.generated.models.cost import Cost as Cost
     from zajil.generated.models.cost_item import CostItem as CostItem
     from zajil.generated.models.cost_sum import CostSum as CostSum
+    from zajil.generated.models.counted_batch import CountedBatch as CountedBatch
+    from zajil.generated.models.counted_batches import CountedBatches as CountedBatches
+    from zajil.generated.models.counted_batches_response import CountedBatchesResponse as CountedBatchesResponse
     from zajil.generated.models.current_key import CurrentKey as CurrentKey
     from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
     from zajil.generated.models.date_order import DateOrder as DateOrder
@@ -607,6 +620,7 @@ if TYPE_CHECKING:
     from zajil.generated.models.test_message import TestMessage as TestMessage
     from zajil.generated.models.test_message_list_response import TestMessageListResponse as TestMessageListResponse
     from zajil.generated.models.time_zone_rows import TimeZoneRows as TimeZoneRows
+    from zajil.generated.models.translation_values import TranslationValues as TranslationValues
     from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
     from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
     from zajil.generated.models.typing_state import TypingState as TypingState
@@ -646,6 +660,7 @@ import_on_use(globals(), {
     'Ban': 'zajil.generated.models.ban',
     'Batch': 'zajil.generated.models.batch',
     'BatchChange': 'zajil.generated.models.batch_change',
+    'BatchCopy': 'zajil.generated.models.batch_copy',
     'BatchDetail': 'zajil.generated.models.batch_detail',
     'BatchDetailResponse': 'zajil.generated.models.batch_detail_response',
     'BatchPage': 'zajil.generated.models.batch_page',
@@ -663,6 +678,8 @@ import_on_use(globals(), {
     'BulkSentResponse': 'zajil.generated.models.bulk_sent_response',
     'ButtonBody': 'zajil.generated.models.button_body',
     'ButtonTaps': 'zajil.generated.models.button_taps',
+    'CampaignDetail': 'zajil.generated.models.campaign_detail',
+    'CampaignDetailResponse': 'zajil.generated.models.campaign_detail_response',
     'Change': 'zajil.generated.models.change',
     'ChangeReason': 'zajil.generated.models.change_reason',
     'ChangeScope': 'zajil.generated.models.change_scope',
@@ -705,6 +722,9 @@ import_on_use(globals(), {
     'Cost': 'zajil.generated.models.cost',
     'CostItem': 'zajil.generated.models.cost_item',
     'CostSum': 'zajil.generated.models.cost_sum',
+    'CountedBatch': 'zajil.generated.models.counted_batch',
+    'CountedBatches': 'zajil.generated.models.counted_batches',
+    'CountedBatchesResponse': 'zajil.generated.models.counted_batches_response',
     'CurrentKey': 'zajil.generated.models.current_key',
     'CurrentQuota': 'zajil.generated.models.current_quota',
     'DateOrder': 'zajil.generated.models.date_order',
@@ -897,6 +917,7 @@ import_on_use(globals(), {
     'TestMessage': 'zajil.generated.models.test_message',
     'TestMessageListResponse': 'zajil.generated.models.test_message_list_response',
     'TimeZoneRows': 'zajil.generated.models.time_zone_rows',
+    'TranslationValues': 'zajil.generated.models.translation_values',
     'TransportSettings': 'zajil.generated.models.transport_settings',
     'TypingNotice': 'zajil.generated.models.typing_notice',
     'TypingState': 'zajil.generated.models.typing_state',

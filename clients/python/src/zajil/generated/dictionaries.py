@@ -18,11 +18,32 @@ EarlierRowsDict = TypedDict('EarlierRowsDict', {
     'with_attempts': NotRequired[Optional[bool]],
 })
 
+AudienceDict = TypedDict('AudienceDict', {
+    'all_contacts': NotRequired[Optional[bool]],
+    'batches': NotRequired[Optional[Sequence[Union[EarlierRows, EarlierRowsDict]]]],
+    'group_id': NotRequired[Optional[int]],
+    'group_ids': NotRequired[Optional[List[int]]],
+})
+
 AutoPauseDict = TypedDict('AutoPauseDict', {
     'failed_percent': NotRequired[Optional[Union[float, int]]],
     'limited_percent': NotRequired[Optional[Union[float, int]]],
     'on_restriction': NotRequired[Optional[bool]],
     'opt_out_percent': NotRequired[Optional[Union[float, int]]],
+})
+
+MediaChoiceDict = TypedDict('MediaChoiceDict', {
+    'filename': NotRequired[Optional[str]],
+    'link': NotRequired[Optional[str]],
+    'media_id': NotRequired[Optional[int]],
+    'type': NotRequired[Optional[Union[MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]]],
+})
+
+TranslationValuesDict = TypedDict('TranslationValuesDict', {
+    'components': NotRequired[Optional[List[Dict[str, Any]]]],
+    'language': str,
+    'media': NotRequired[Optional[Union[MediaChoice, MediaChoiceDict]]],
+    'parameters': NotRequired[Optional[Dict[str, str]]],
 })
 
 BatchTemplateDict = TypedDict('BatchTemplateDict', {
@@ -32,20 +53,8 @@ BatchTemplateDict = TypedDict('BatchTemplateDict', {
     'name': str,
     'parameters': NotRequired[Optional[Dict[str, str]]],
     'replace_line_breaks': NotRequired[Optional[bool]],
-})
-
-AudienceDict = TypedDict('AudienceDict', {
-    'all_contacts': NotRequired[Optional[bool]],
-    'batches': NotRequired[Optional[Sequence[Union[EarlierRows, EarlierRowsDict]]]],
-    'group_id': NotRequired[Optional[int]],
-    'group_ids': NotRequired[Optional[List[int]]],
-})
-
-MediaChoiceDict = TypedDict('MediaChoiceDict', {
-    'filename': NotRequired[Optional[str]],
-    'link': NotRequired[Optional[str]],
-    'media_id': NotRequired[Optional[int]],
-    'type': NotRequired[Optional[Union[MediaKind, Literal['image', 'video', 'audio', 'document', 'sticker']]]],
+    'translations': NotRequired[Optional[Sequence[Union[TranslationValues, TranslationValuesDict]]]],
+    'use_samples': NotRequired[Optional[bool]],
 })
 
 RateDict = TypedDict('RateDict', {
@@ -68,6 +77,7 @@ SendingHoursDict = TypedDict('SendingHoursDict', {
 
 NewBatchDict = TypedDict('NewBatchDict', {
     'account_rules': NotRequired[Optional[bool]],
+    'audience': NotRequired[Optional[Union[Audience, AudienceDict]]],
     'audience_mode': NotRequired[Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]]],
     'auto_pause': NotRequired[Optional[Union[AutoPause, AutoPauseDict]]],
     'channel_template': NotRequired[Optional[Union[BatchTemplate, BatchTemplateDict]]],
@@ -92,6 +102,7 @@ NewBatchDict = TypedDict('NewBatchDict', {
     'sending_hours': NotRequired[Optional[Union[SendingHours, SendingHoursDict]]],
     'skip_identical': NotRequired[Optional[bool]],
     'start_at': NotRequired[Optional[datetime]],
+    'start_now': NotRequired[Optional[bool]],
     'template_id': NotRequired[Optional[int]],
     'template_variables': NotRequired[Optional[Dict[str, str]]],
     'ttl': NotRequired[Optional[int]],
@@ -147,4 +158,4 @@ StopButtonChoiceDict = TypedDict('StopButtonChoiceDict', {
     'scope': NotRequired[Optional[Union[OptOutScope, Literal['all', 'marketing']]]],
 })
 
-__all__ = ['AudienceDict', 'AutoPauseDict', 'BatchTemplateDict', 'BulkMessageDict', 'ButtonBodyDict', 'ContactBodyDict', 'EarlierRowsDict', 'ListRowDict', 'ListSectionDict', 'MediaChoiceDict', 'MessageKeyDict', 'NewBatchDict', 'RateDict', 'SendingHoursDict', 'SendingWindowDict', 'StopButtonChoiceDict']
+__all__ = ['AudienceDict', 'AutoPauseDict', 'BatchTemplateDict', 'BulkMessageDict', 'ButtonBodyDict', 'ContactBodyDict', 'EarlierRowsDict', 'ListRowDict', 'ListSectionDict', 'MediaChoiceDict', 'MessageKeyDict', 'NewBatchDict', 'RateDict', 'SendingHoursDict', 'SendingWindowDict', 'StopButtonChoiceDict', 'TranslationValuesDict']

@@ -119,6 +119,7 @@ class BatchesResource(BatchesApi):
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
         audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
@@ -143,6 +144,7 @@ class BatchesResource(BatchesApi):
         sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
+        start_now: Optional[bool] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
         ttl: Optional[int] = ...,
@@ -153,13 +155,14 @@ class BatchesResource(BatchesApi):
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     @overload
     def create_batch(
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
         audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
@@ -184,6 +187,7 @@ class BatchesResource(BatchesApi):
         sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
+        start_now: Optional[bool] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
         ttl: Optional[int] = ...,
@@ -194,7 +198,7 @@ class BatchesResource(BatchesApi):
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     @overload
     def create_batch(
@@ -207,10 +211,10 @@ class BatchesResource(BatchesApi):
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     def create_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
         return call_with_fields(super().create_batch, models.NewBatch, args, renamed(kwargs, API_NAMES))
 
     create_campaign = create_batch
@@ -222,6 +226,26 @@ class BatchesResource(BatchesApi):
     get_campaign_report = BatchesApi.get_batch_report
 
     list_campaign_messages = BatchesApi.list_batch_messages
+
+    list_campaign_progress = BatchesApi.list_batch_progress
+
+    def iter_batch_progress(
+        self,
+        *,
+        state: Optional[str] = None,
+        as_campaigns: Optional[bool] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[models.CountedBatch]:
+        """Yields the entries of all pages of `list_batch_progress`."""
+        return entries(self.list_batch_progress, 'data', state=state, as_campaigns=as_campaigns, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    iter_campaign_progress = iter_batch_progress
 
     list_campaigns = BatchesApi.list_batches
 
@@ -380,6 +404,8 @@ class BatchesResource(BatchesApi):
         return call_with_fields(super().preview_batch_retry, models.NewRetry, args, renamed(kwargs, API_NAMES))
 
     preview_campaign_retry = preview_batch_retry
+
+    renew_campaign = BatchesApi.renew_batch
 
     @overload
     def replace_batch(
@@ -712,6 +738,7 @@ class AsyncBatchesResource:
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
         audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
@@ -736,6 +763,7 @@ class AsyncBatchesResource:
         sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
+        start_now: Optional[bool] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
         ttl: Optional[int] = ...,
@@ -746,13 +774,14 @@ class AsyncBatchesResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     @overload
     async def create_batch(
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience: Optional[Union[models.Audience, AudienceDict]] = ...,
         audience_mode: Optional[Union[models.AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[models.AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[models.BatchTemplate, BatchTemplateDict]] = ...,
@@ -777,6 +806,7 @@ class AsyncBatchesResource:
         sending_hours: Optional[Union[models.SendingHours, SendingHoursDict]] = ...,
         skip_identical: Optional[bool] = ...,
         start_at: Optional[datetime] = ...,
+        start_now: Optional[bool] = ...,
         template_id: Optional[int] = ...,
         template_variables: Optional[Dict[str, str]] = ...,
         ttl: Optional[int] = ...,
@@ -787,7 +817,7 @@ class AsyncBatchesResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     @overload
     async def create_batch(
@@ -800,10 +830,10 @@ class AsyncBatchesResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
 
     async def create_batch(self, *args: Any, **kwargs: Any) -> models.BatchDetailResponse:
-        'Creates a batch as a draft.'
+        'Creates a batch.'
         return await self._threads.wrap(self._resource.create_batch)(*args, **kwargs)
 
     create_campaign = create_batch
@@ -852,12 +882,25 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        with_retries: Optional[bool] = None,
         left_out: Optional[bool] = None,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, left_out=left_out)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, with_retries=with_retries, left_out=left_out)
 
     get_campaign_report = get_batch_report
+
+    async def get_campaign(
+        self,
+        id: int,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.CampaignDetailResponse:
+        'Shows a batch together with its retries.'
+        return await self._threads.wrap(self._resource.get_campaign)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_batch_messages(
         self,
@@ -874,6 +917,41 @@ class AsyncBatchesResource:
         return await self._threads.wrap(self._resource.list_batch_messages)(id=id, status=status, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     list_campaign_messages = list_batch_messages
+
+    async def list_batch_progress(
+        self,
+        state: Optional[str] = None,
+        as_campaigns: Optional[bool] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.CountedBatchesResponse:
+        'Lists batches with their progress, newest first.'
+        return await self._threads.wrap(self._resource.list_batch_progress)(state=state, as_campaigns=as_campaigns, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    list_campaign_progress = list_batch_progress
+
+    def iter_batch_progress(
+        self,
+        *,
+        state: Optional[str] = None,
+        as_campaigns: Optional[bool] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[models.CountedBatch]:
+        """Yields the entries of all pages of `list_batch_progress`."""
+        return entries_async(self.list_batch_progress, 'data', state=state, as_campaigns=as_campaigns, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    iter_campaign_progress = iter_batch_progress
 
     async def list_batches(
         self,
@@ -1059,6 +1137,21 @@ class AsyncBatchesResource:
         return await self._threads.wrap(self._resource.preview_batch_retry)(*args, **kwargs)
 
     preview_campaign_retry = preview_batch_retry
+
+    async def renew_batch(
+        self,
+        id: int,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> models.BatchDetailResponse:
+        'Gives a batch the current values of its contacts.'
+        return await self._threads.wrap(self._resource.renew_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    renew_campaign = renew_batch
 
     @overload
     async def replace_batch(
@@ -7264,4 +7357,4 @@ class AsyncWebhooksResource:
         'Updates the given fields of a webhook.'
         return await self._threads.wrap(self._resource.update_webhook)(*args, **kwargs)
 
-DICTIONARIES = ['AudienceDict', 'AutoPauseDict', 'BatchTemplateDict', 'BulkMessageDict', 'ButtonBodyDict', 'ContactBodyDict', 'EarlierRowsDict', 'ListRowDict', 'ListSectionDict', 'MediaChoiceDict', 'MessageKeyDict', 'NewBatchDict', 'RateDict', 'SendingHoursDict', 'SendingWindowDict', 'StopButtonChoiceDict']
+DICTIONARIES = ['AudienceDict', 'AutoPauseDict', 'BatchTemplateDict', 'BulkMessageDict', 'ButtonBodyDict', 'ContactBodyDict', 'EarlierRowsDict', 'ListRowDict', 'ListSectionDict', 'MediaChoiceDict', 'MessageKeyDict', 'NewBatchDict', 'RateDict', 'SendingHoursDict', 'SendingWindowDict', 'StopButtonChoiceDict', 'TranslationValuesDict']

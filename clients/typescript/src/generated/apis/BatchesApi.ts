@@ -12,6 +12,8 @@ import type {
     BatchReplacement,
     BatchStart,
     BatchTest,
+    CampaignDetailResponse,
+    CountedBatchesResponse,
     Failure,
     HiddenRows,
     MessageListResponse,
@@ -117,7 +119,7 @@ export interface GetBatchReportRequest {
      */
     order?: string;
     /**
-     * `list` to add the columns of the list, and to use its order
+     * `list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts
      */
     columns?: string;
     /**
@@ -129,9 +131,20 @@ export interface GetBatchReportRequest {
      */
     with_attempts?: boolean;
     /**
+     * Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
+     */
+    with_retries?: boolean;
+    /**
      * Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
      */
     left_out?: boolean;
+}
+
+export interface GetCampaignRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
 }
 
 export interface ListBatchMessagesRequest {
@@ -145,6 +158,25 @@ export interface ListBatchMessagesRequest {
     status?: Status;
     /**
      * The next_cursor of a list of messages, to get only older ones
+     */
+    cursor?: string;
+}
+
+export interface ListBatchProgressRequest {
+    /**
+     * Only batches in this state, such as running
+     */
+    state?: string;
+    /**
+     * Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken
+     */
+    as_campaigns?: boolean;
+    /**
+     * Entries on a page: 50 by default, at most 200
+     */
+    per_page?: number;
+    /**
+     * The next_cursor of the previous page
      */
     cursor?: string;
 }
@@ -210,6 +242,17 @@ export interface PreviewBatchRetryRequest {
      * 
      */
     body: NewRetry;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface RenewBatchRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -456,7 +499,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, the copy goes on.
      * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudienceRaw(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<UploadResultResponse>> {
@@ -467,7 +510,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, the copy goes on.
      * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudience(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<UploadResultResponse> {
@@ -568,8 +611,8 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Upload its recipients, then start it.
-     * Creates a batch as a draft.
+     * With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals the batch and starts it. Otherwise, upload its recipients, and then start it.
+     * Creates a batch.
      */
     async createBatchRaw(requestParameters: CreateBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
         const requestOptions = await this.createBatchRequestOpts(requestParameters);
@@ -579,8 +622,8 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Upload its recipients, then start it.
-     * Creates a batch as a draft.
+     * With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals the batch and starts it. Otherwise, upload its recipients, and then start it.
+     * Creates a batch.
      */
     async createBatch(requestParameters: CreateBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
         const response = await this.createBatchRaw(requestParameters, initOverrides);
@@ -736,6 +779,10 @@ export class BatchesApi extends runtime.BaseAPI {
             queryParameters['with_attempts'] = requestParameters['with_attempts'];
         }
 
+        if (requestParameters['with_retries'] != null) {
+            queryParameters['with_retries'] = requestParameters['with_retries'];
+        }
+
         if (requestParameters['left_out'] != null) {
             queryParameters['left_out'] = requestParameters['left_out'];
         }
@@ -779,6 +826,57 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async getBatchReport(requestParameters: GetBatchReportRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<string> {
         const response = await this.getBatchReportRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for getCampaign without sending the request
+     */
+    async getCampaignRequestOpts(requestParameters: GetCampaignRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling getCampaign().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/overview/batches/{id}`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
+     * Shows a batch together with its retries.
+     */
+    async getCampaignRaw(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CampaignDetailResponse>> {
+        const requestOptions = await this.getCampaignRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
+     * Shows a batch together with its retries.
+     */
+    async getCampaign(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CampaignDetailResponse> {
+        const response = await this.getCampaignRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -836,6 +934,65 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async listBatchMessages(requestParameters: ListBatchMessagesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MessageListResponse> {
         const response = await this.listBatchMessagesRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for listBatchProgress without sending the request
+     */
+    async listBatchProgressRequestOpts(requestParameters: ListBatchProgressRequest): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        if (requestParameters['state'] != null) {
+            queryParameters['state'] = requestParameters['state'];
+        }
+
+        if (requestParameters['as_campaigns'] != null) {
+            queryParameters['as_campaigns'] = requestParameters['as_campaigns'];
+        }
+
+        if (requestParameters['per_page'] != null) {
+            queryParameters['per_page'] = requestParameters['per_page'];
+        }
+
+        if (requestParameters['cursor'] != null) {
+            queryParameters['cursor'] = requestParameters['cursor'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/overview/batches`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
+     * Lists batches with their progress, newest first.
+     */
+    async listBatchProgressRaw(requestParameters: ListBatchProgressRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CountedBatchesResponse>> {
+        const requestOptions = await this.listBatchProgressRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
+     * Lists batches with their progress, newest first.
+     */
+    async listBatchProgress(requestParameters: ListBatchProgressRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CountedBatchesResponse> {
+        const response = await this.listBatchProgressRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -928,7 +1085,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * After a 200 response, no further messages of the batch are sent until it is resumed.
+     * After a 200 response, no further messages of the batch are sent until it is resumed. A draft that starts after its copy can be paused, too.
      * Pauses a batch.
      */
     async pauseBatchRaw(requestParameters: PauseBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -939,7 +1096,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * After a 200 response, no further messages of the batch are sent until it is resumed.
+     * After a 200 response, no further messages of the batch are sent until it is resumed. A draft that starts after its copy can be paused, too.
      * Pauses a batch.
      */
     async pauseBatch(requestParameters: PauseBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
@@ -1157,6 +1314,61 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for renewBatch without sending the request
+     */
+    async renewBatchRequestOpts(requestParameters: RenewBatchRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling renewBatch().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/renew`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * A new batch with the same people takes its place. If the batch was paused at its start because of old values, the new one starts. A draft keeps its start time.
+     * Gives a batch the current values of its contacts.
+     */
+    async renewBatchRaw(requestParameters: RenewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
+        const requestOptions = await this.renewBatchRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * A new batch with the same people takes its place. If the batch was paused at its start because of old values, the new one starts. A draft keeps its start time.
+     * Gives a batch the current values of its contacts.
+     */
+    async renewBatch(requestParameters: RenewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
+        const response = await this.renewBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for replaceBatch without sending the request
      */
     async replaceBatchRequestOpts(requestParameters: ReplaceBatchRequest): Promise<runtime.RequestOpts> {
@@ -1320,7 +1532,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, the copy goes on.
      * Makes a new draft of the rows that can be sent again.
      */
     async retryBatchRaw(requestParameters: RetryBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -1331,7 +1543,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, the copy goes on.
      * Makes a new draft of the rows that can be sent again.
      */
     async retryBatch(requestParameters: RetryBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {

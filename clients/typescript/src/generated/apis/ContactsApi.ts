@@ -803,7 +803,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+     * Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any other draft that names the group then needs a new audience or exclusion before it can start. No contact is deleted.
      * Deletes a named group.
      */
     async deleteContactGroupRaw(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
@@ -814,7 +814,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+     * Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any other draft that names the group then needs a new audience or exclusion before it can start. No contact is deleted.
      * Deletes a named group.
      */
     async deleteContactGroup(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {

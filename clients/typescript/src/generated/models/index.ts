@@ -158,6 +158,10 @@ export interface Batch {
      */
     auto_pause?: AutoPause | null;
     /**
+     * Set while Zajil copies its rows, and if that has failed.
+     */
+    copy?: BatchCopy | null;
+    /**
      * Country of phone numbers without a country code.
      */
     country?: string | null;
@@ -194,12 +198,11 @@ export interface Batch {
      */
     id: number;
     /**
-     * Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
-     * started or sealed. If the request was interrupted, repeat it.
+     * Whether its rows are not all copied. The batch then cannot be started or sealed.
      */
     incomplete?: boolean;
     /**
-     * The audience that is not wholly copied. To add it again, leave out a list that is empty.
+     * The audience that is not wholly copied.
      */
     incomplete_audience?: Exclusion | null;
     /**
@@ -261,8 +264,8 @@ export interface Batch {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`
-     * or `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`,
+     * `group_deleted` or `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -334,6 +337,26 @@ export interface BatchChange {
 
 
 /**
+ * The copy of an audience, of a stored list or of the rows of a retry. `rows_received` shows its
+ * progress.
+ * @export
+ * @interface BatchCopy
+ */
+export interface BatchCopy {
+    /**
+     * Why the copy has ended without all rows.
+     */
+    failure?: ErrorCause | null;
+    /**
+     * Whether it was paused during the copy. It then sends nothing until it is resumed.
+     */
+    paused: boolean;
+    /**
+     * Whether the batch starts when the copy is done: at once, or at its `start_at`.
+     */
+    starts: boolean;
+}
+/**
  * A batch with its progress.
  * @export
  * @interface BatchDetail
@@ -355,6 +378,10 @@ export interface BatchDetail {
      * Your own rules for pausing the batch.
      */
     auto_pause?: AutoPause | null;
+    /**
+     * Set while Zajil copies its rows, and if that has failed.
+     */
+    copy?: BatchCopy | null;
     /**
      * Country of phone numbers without a country code.
      */
@@ -392,12 +419,11 @@ export interface BatchDetail {
      */
     id: number;
     /**
-     * Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
-     * started or sealed. If the request was interrupted, repeat it.
+     * Whether its rows are not all copied. The batch then cannot be started or sealed.
      */
     incomplete?: boolean;
     /**
-     * The audience that is not wholly copied. To add it again, leave out a list that is empty.
+     * The audience that is not wholly copied.
      */
     incomplete_audience?: Exclusion | null;
     /**
@@ -459,8 +485,8 @@ export interface BatchDetail {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`
-     * or `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`,
+     * `group_deleted` or `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -500,6 +526,15 @@ export interface BatchDetail {
      * Number of messages with each status.
      */
     by_status: { [key: string]: number; };
+    /**
+     * For ten minutes after the `audience` of a new batch was copied: the result of the copy. The
+     * response then has its warnings, too.
+     */
+    copied?: UploadResult | null;
+    /**
+     * Why the last attempt to copy its rows has failed. The copy goes on by itself.
+     */
+    copy_error?: ErrorCause | null;
     /**
      * What Meta charges for the rows that are delivered so far.
      */
@@ -782,7 +817,7 @@ export interface BatchPause {
      */
     remedy?: string | null;
     /**
-     * The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, or
+     * The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, `values_changed`, or
      * a field of `auto_pause`.
      */
     rule?: PauseRule | null;
@@ -895,6 +930,16 @@ export interface BatchTemplate {
      * allows none in templates, so by default such a row is refused.
      */
     replace_line_breaks?: boolean | null;
+    /**
+     * With `language_column`: the values and files of up to 63 other languages. What a
+     * translation does not have here, it takes from `parameters`, `components` and `media`.
+     */
+    translations?: Array<TranslationValues> | null;
+    /**
+     * Only for batches: whether each language for which the request names no file gets the
+     * picture or video that was uploaded with its translation. Not with `components`.
+     */
+    use_samples?: boolean | null;
 }
 /**
  * Who gets which row.
@@ -1157,6 +1202,65 @@ export interface ButtonTaps {
      * Number of rows.
      */
     count: number;
+}
+/**
+ * A batch together with its retries.
+ * @export
+ * @interface CampaignDetail
+ */
+export interface CampaignDetail {
+    /**
+     * The first batch, in whose figures each row has its best outcome among the started retries.
+     * Unless `is_merged`, it is the batch that you asked for, with its own figures.
+     */
+    batch: BatchDetail;
+    /**
+     * Id of the first batch.
+     */
+    first_id: number;
+    /**
+     * `false` without retries, and above 100,000 rows.
+     */
+    is_merged: boolean;
+    /**
+     * Whether all instances of `batch` are simulated.
+     */
+    is_simulated: boolean;
+    /**
+     * Id of a retry that has not ended: a running one, or else a paused one or a draft.
+     */
+    open_retry_id?: number | null;
+    /**
+     * The latest 20 retries with their own figures, oldest first.
+     */
+    retries: Array<CountedBatch>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface CampaignDetailResponse
+ */
+export interface CampaignDetailResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: CampaignDetail;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
 }
 /**
  * A new status of a message, an inbound message, or another event.
@@ -1507,6 +1611,11 @@ export interface ChannelTemplate {
      * `remedy` with its code.
      */
     remedy_cause?: ErrorCause | null;
+    /**
+     * Id of the picture or video that was uploaded with this translation through Zajil. The file is
+     * kept for 400 days, unless you delete it.
+     */
+    sample_media_id?: number | null;
     /**
      * `approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.
      */
@@ -2358,6 +2467,237 @@ export interface CostSum {
      * A decimal number.
      */
     estimate: string;
+}
+/**
+ * A batch with the numbers of its messages.
+ * @export
+ * @interface CountedBatch
+ */
+export interface CountedBatch {
+    /**
+     * The groups and batches that it has taken as audiences.
+     */
+    audience?: Exclusion | null;
+    /**
+     * When the last complete check of its audience began. A pause clears it.
+     */
+    audience_checked_at?: string | null;
+    /**
+     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     */
+    audience_mode?: AudienceMode | null;
+    /**
+     * Your own rules for pausing the batch.
+     */
+    auto_pause?: AutoPause | null;
+    /**
+     * Set while Zajil copies its rows, and if that has failed.
+     */
+    copy?: BatchCopy | null;
+    /**
+     * Country of phone numbers without a country code.
+     */
+    country?: string | null;
+    /**
+     * Time at which the batch was created.
+     */
+    created_at: string;
+    /**
+     * How `only` reads a date such as 03/04/2027.
+     */
+    date_order?: DateOrder | null;
+    /**
+     * Target completion time.
+     */
+    deadline?: string | null;
+    /**
+     * What happens to rows whose recipient has an earlier row: `skip` or `keep`.
+     */
+    duplicates: Duplicates;
+    /**
+     * Time at which unsent rows expire.
+     */
+    end_at?: string | null;
+    /**
+     * Time at which the batch was finished or cancelled.
+     */
+    ended_at?: string | null;
+    /**
+     * People whose rows are skipped.
+     */
+    exclude?: Exclusion | null;
+    /**
+     * Id of the batch.
+     */
+    id: number;
+    /**
+     * Whether its rows are not all copied. The batch then cannot be started or sealed.
+     */
+    incomplete?: boolean;
+    /**
+     * The audience that is not wholly copied.
+     */
+    incomplete_audience?: Exclusion | null;
+    /**
+     * Instances that send the messages.
+     */
+    instances: Array<InstanceName>;
+    /**
+     * Language of amounts and dates in workbooks whose formats name none.
+     */
+    list_language?: string | null;
+    /**
+     * The batch does not start if it would send to more people than this.
+     */
+    max_people?: number | null;
+    /**
+     * Name of the batch.
+     */
+    name: string;
+    /**
+     * Earliest start of a retry, if WhatsApp asks for a wait.
+     */
+    not_before?: string | null;
+    /**
+     * What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again
+     * and may duplicate.
+     */
+    on_ambiguous: OnAmbiguous;
+    /**
+     * The rows that it takes, as conditions such as `City=Jeddah`.
+     */
+    only?: Array<string>;
+    /**
+     * Highest rate of all its instances together.
+     */
+    rate?: Rate | null;
+    /**
+     * Column of the lists that contains the phone numbers, if the batch names one.
+     */
+    recipient_column?: string | null;
+    /**
+     * Id of the batch that has taken its place, with another text, audience or exclusion.
+     */
+    replaced_by?: number | null;
+    /**
+     * Id of the batch whose rows this one sends again.
+     */
+    retry_of?: number | null;
+    /**
+     * Whether the batch accepts no more rows.
+     */
+    sealed: boolean;
+    /**
+     * Local times at which rows are sent.
+     */
+    sending_hours?: SendingHours | null;
+    /**
+     * Time at which the batch starts automatically.
+     */
+    start_at?: string | null;
+    /**
+     * Why its last start was refused, or why it cannot be started: `too_many_people`,
+     * `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`,
+     * `group_deleted` or `replacement_unfinished`.
+     */
+    start_refusal?: ErrorCause | null;
+    /**
+     * Time at which the batch was started.
+     */
+    started_at?: string | null;
+    /**
+     * `draft`, `running`, `paused`, `finished` or `cancelled`.
+     */
+    state: BatchState;
+    /**
+     * Time to live of each message in seconds.
+     */
+    ttl: number;
+    /**
+     * After a restore: why the batch can neither send nor be retried, and what to do.
+     */
+    unconfirmed?: string | null;
+    /**
+     * `unconfirmed` with its code.
+     */
+    unconfirmed_cause?: ErrorCause | null;
+    /**
+     * Number of messages with each status.
+     */
+    by_status: { [key: string]: number; };
+    /**
+     * What Meta charges for the rows that are delivered so far, if anything.
+     */
+    cost?: Cost | null;
+    /**
+     * Whether all its instances are simulated, so that it reaches nobody.
+     */
+    is_simulated?: boolean;
+    /**
+     * With `as_campaigns`: a retry that has not ended. `pause` is then that of the retry.
+     */
+    open_retry?: Batch | null;
+    /**
+     * Rows whose recipient then opted out.
+     */
+    opt_outs?: number;
+    /**
+     * Why the batch is paused.
+     */
+    pause?: BatchPause | null;
+    /**
+     * Rows whose recipient wrote back or tapped a button.
+     */
+    replies?: number;
+    /**
+     * How many of the `failed` messages were left out on purpose. Subtract them to get the real
+     * failures.
+     */
+    skipped?: number;
+}
+
+
+/**
+ * A page of batches with their progress.
+ * @export
+ * @interface CountedBatches
+ */
+export interface CountedBatches {
+    /**
+     * The batches, newest first.
+     */
+    data: Array<CountedBatch>;
+    /**
+     * Pass this as `cursor` to get the next page.
+     */
+    next_cursor?: string | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface CountedBatchesResponse
+ */
+export interface CountedBatchesResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: CountedBatches;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
 }
 /**
  * The API key of the request.
@@ -5104,6 +5444,11 @@ export interface NewBatch {
      */
     account_rules?: boolean | null;
     /**
+     * All recipients of the batch. Zajil copies them in the background, and then seals the
+     * batch. It needs the permission `manage_contacts`.
+     */
+    audience?: Audience | null;
+    /**
      * `checked` (default) skips people who have left the audience or are now excluded.
      * `growing` also adds those who join its groups before the start. `fixed` does neither.
      */
@@ -5210,10 +5555,15 @@ export interface NewBatch {
      */
     skip_identical?: boolean | null;
     /**
-     * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead, and at
-     * most 15 minutes ago.
+     * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead. A past
+     * time starts it at once. It may be a day ago with an API key, and otherwise 15 minutes.
      */
     start_at?: string | null;
+    /**
+     * With `audience`: whether the batch starts as soon as its recipients are copied. Default:
+     * false.
+     */
+    start_now?: boolean | null;
     /**
      * Id of a template, in place of `content`.
      */
@@ -5718,6 +6068,7 @@ export const PauseRule = {
     OnRestriction: 'on_restriction',
     TemplateEdited: 'template_edited',
     AudienceGone: 'audience_gone',
+    ValuesChanged: 'values_changed',
 } as const;
 export type PauseRule = typeof PauseRule[keyof typeof PauseRule];
 
@@ -8393,6 +8744,29 @@ export interface TimeZoneRows {
      * An IANA name, or several with commas between them, which must all be open.
      */
     time_zone: string;
+}
+/**
+ * The values and the file of the messages in one language.
+ * @export
+ * @interface TranslationValues
+ */
+export interface TranslationValues {
+    /**
+     * All parameters in Meta's own format, in place of `parameters`.
+     */
+    components?: Array<object> | null;
+    /**
+     * Meta's code of the translation, such as `ar`.
+     */
+    language: string;
+    /**
+     * The file of the header.
+     */
+    media?: MediaChoice | null;
+    /**
+     * Values for some or all variables. `{{column}}` inserts the value of a column.
+     */
+    parameters?: { [key: string]: string; } | null;
 }
 /**
  * The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.

@@ -391,7 +391,7 @@ class BatchesApi:
     ) -> models.UploadResultResponse:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -477,7 +477,7 @@ class BatchesApi:
     ) -> ApiResponse[models.UploadResultResponse]:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -563,7 +563,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -1028,9 +1028,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> models.BatchDetailResponse:
-        """Creates a batch as a draft.
+        """Creates a batch.
 
-        Upload its recipients, then start it.
+        With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals the batch and starts it. Otherwise, upload its recipients, and then start it.
 
         :param body: (required)
         :type body: NewBatch
@@ -1110,9 +1110,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[models.BatchDetailResponse]:
-        """Creates a batch as a draft.
+        """Creates a batch.
 
-        Upload its recipients, then start it.
+        With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals the batch and starts it. Otherwise, upload its recipients, and then start it.
 
         :param body: (required)
         :type body: NewBatch
@@ -1192,9 +1192,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Creates a batch as a draft.
+        """Creates a batch.
 
-        Upload its recipients, then start it.
+        With `audience`, one request describes the whole campaign: Zajil copies the recipients, seals the batch and starts it. Otherwise, upload its recipients, and then start it.
 
         :param body: (required)
         :type body: NewBatch
@@ -1941,7 +1941,7 @@ class BatchesApi:
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
-        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
@@ -1956,6 +1956,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> str:
         """Downloads a report of a batch as CSV.
@@ -1970,12 +1971,14 @@ class BatchesApi:
         :type status: Status
         :param order: `list` for the order of the list. Default: newest first
         :type order: str
-        :param columns: `list` to add the columns of the list, and to use its order
+        :param columns: `list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
+        :type with_retries: bool
         :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
         :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
@@ -2008,6 +2011,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            with_retries=with_retries,
             left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2044,7 +2048,7 @@ class BatchesApi:
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
-        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
@@ -2059,6 +2063,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> ApiResponse[str]:
         """Downloads a report of a batch as CSV.
@@ -2073,12 +2078,14 @@ class BatchesApi:
         :type status: Status
         :param order: `list` for the order of the list. Default: newest first
         :type order: str
-        :param columns: `list` to add the columns of the list, and to use its order
+        :param columns: `list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
+        :type with_retries: bool
         :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
         :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
@@ -2111,6 +2118,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            with_retries=with_retries,
             left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2147,7 +2155,7 @@ class BatchesApi:
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly, `excel_semicolon` for one with semicolons, or `excel_local` to choose between them by the batch's `list_language`")] = None,
         status: Annotated[Optional[models.Status], Field(description="Only messages with this status")] = None,
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
-        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
@@ -2162,6 +2170,7 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
     ) -> RESTResponseType:
         """Downloads a report of a batch as CSV.
@@ -2176,12 +2185,14 @@ class BatchesApi:
         :type status: Status
         :param order: `list` for the order of the list. Default: newest first
         :type order: str
-        :param columns: `list` to add the columns of the list, and to use its order
+        :param columns: `list` to add the columns of the list, and to use its order. Columns of contacts that the batch does not use need the right to export contacts
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
         :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
         :type with_attempts: bool
+        :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
+        :type with_retries: bool
         :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
         :type left_out: bool
         :param _request_timeout: timeout setting for this request. If one
@@ -2214,6 +2225,7 @@ class BatchesApi:
             columns=columns,
             time_zone=time_zone,
             with_attempts=with_attempts,
+            with_retries=with_retries,
             left_out=left_out,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2248,6 +2260,7 @@ class BatchesApi:
         columns,
         time_zone,
         with_attempts,
+        with_retries,
         left_out,
         _request_auth,
         _content_type,
@@ -2297,6 +2310,10 @@ class BatchesApi:
             
             _query_params.append(('with_attempts', with_attempts))
             
+        if with_retries is not None:
+            
+            _query_params.append(('with_retries', with_retries))
+            
         if left_out is not None:
             
             _query_params.append(('left_out', left_out))
@@ -2324,6 +2341,291 @@ class BatchesApi:
         return self.api_client.param_serialize(
             method='GET',
             resource_path='/batches/{id}/report.csv',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def get_campaign(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> models.CampaignDetailResponse:
+        """Shows a batch together with its retries.
+
+        The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._get_campaign_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CampaignDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def get_campaign_with_http_info(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[models.CampaignDetailResponse]:
+        """Shows a batch together with its retries.
+
+        The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._get_campaign_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CampaignDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def get_campaign_without_preload_content(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Shows a batch together with its retries.
+
+        The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._get_campaign_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CampaignDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _get_campaign_serialize(
+        self,
+        id,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/overview/batches/{id}',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,
@@ -2640,6 +2942,344 @@ class BatchesApi:
         return self.api_client.param_serialize(
             method='GET',
             resource_path='/batches/{id}/messages',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def list_batch_progress(
+        self,
+        state: Annotated[Optional[StrictStr], Field(description="Only batches in this state, such as running")] = None,
+        as_campaigns: Annotated[Optional[StrictBool], Field(description="Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken")] = None,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> models.CountedBatchesResponse:
+        """Lists batches with their progress, newest first.
+
+        With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
+
+        :param state: Only batches in this state, such as running
+        :type state: str
+        :param as_campaigns: Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken
+        :type as_campaigns: bool
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_batch_progress_serialize(
+            state=state,
+            as_campaigns=as_campaigns,
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CountedBatchesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def list_batch_progress_with_http_info(
+        self,
+        state: Annotated[Optional[StrictStr], Field(description="Only batches in this state, such as running")] = None,
+        as_campaigns: Annotated[Optional[StrictBool], Field(description="Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken")] = None,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[models.CountedBatchesResponse]:
+        """Lists batches with their progress, newest first.
+
+        With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
+
+        :param state: Only batches in this state, such as running
+        :type state: str
+        :param as_campaigns: Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken
+        :type as_campaigns: bool
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_batch_progress_serialize(
+            state=state,
+            as_campaigns=as_campaigns,
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CountedBatchesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def list_batch_progress_without_preload_content(
+        self,
+        state: Annotated[Optional[StrictStr], Field(description="Only batches in this state, such as running")] = None,
+        as_campaigns: Annotated[Optional[StrictBool], Field(description="Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken")] = None,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Lists batches with their progress, newest first.
+
+        With `state`, a page may be short or empty. Read on until `next_cursor` is `null`.
+
+        :param state: Only batches in this state, such as running
+        :type state: str
+        :param as_campaigns: Counts retries with their first batch instead of listing them, and leaves out batches whose place another has taken
+        :type as_campaigns: bool
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_batch_progress_serialize(
+            state=state,
+            as_campaigns=as_campaigns,
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "CountedBatchesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _list_batch_progress_serialize(
+        self,
+        state,
+        as_campaigns,
+        per_page,
+        cursor,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if state is not None:
+            
+            _query_params.append(('state', state))
+            
+        if as_campaigns is not None:
+            
+            _query_params.append(('as_campaigns', as_campaigns))
+            
+        if per_page is not None:
+            
+            _query_params.append(('per_page', per_page))
+            
+        if cursor is not None:
+            
+            _query_params.append(('cursor', cursor))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/overview/batches',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,
@@ -2993,7 +3633,7 @@ class BatchesApi:
     ) -> models.BatchDetailResponse:
         """Pauses a batch.
 
-        After a 200 response, no further messages of the batch are sent until it is resumed.
+        After a 200 response, no further messages of the batch are sent until it is resumed. A draft that starts after its copy can be paused, too.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -3073,7 +3713,7 @@ class BatchesApi:
     ) -> ApiResponse[models.BatchDetailResponse]:
         """Pauses a batch.
 
-        After a 200 response, no further messages of the batch are sent until it is resumed.
+        After a 200 response, no further messages of the batch are sent until it is resumed. A draft that starts after its copy can be paused, too.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -3153,7 +3793,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Pauses a batch.
 
-        After a 200 response, no further messages of the batch are sent until it is resumed.
+        After a 200 response, no further messages of the batch are sent until it is resumed. A draft that starts after its copy can be paused, too.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -4273,6 +4913,306 @@ class BatchesApi:
 
 
     @validate_call
+    def renew_batch(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> models.BatchDetailResponse:
+        """Gives a batch the current values of its contacts.
+
+        A new batch with the same people takes its place. If the batch was paused at its start because of old values, the new one starts. A draft keeps its start time.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._renew_batch_serialize(
+            id=id,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def renew_batch_with_http_info(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[models.BatchDetailResponse]:
+        """Gives a batch the current values of its contacts.
+
+        A new batch with the same people takes its place. If the batch was paused at its start because of old values, the new one starts. A draft keeps its start time.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._renew_batch_serialize(
+            id=id,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def renew_batch_without_preload_content(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Gives a batch the current values of its contacts.
+
+        A new batch with the same people takes its place. If the batch was paused at its start because of old values, the new one starts. A draft keeps its start time.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._renew_batch_serialize(
+            id=id,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _renew_batch_serialize(
+        self,
+        id,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/batches/{id}/renew',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
     def replace_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
@@ -4930,7 +5870,7 @@ class BatchesApi:
     ) -> models.BatchDetailResponse:
         """Makes a new draft of the rows that can be sent again.
 
-        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -5016,7 +5956,7 @@ class BatchesApi:
     ) -> ApiResponse[models.BatchDetailResponse]:
         """Makes a new draft of the rows that can be sent again.
 
-        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -5102,7 +6042,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Makes a new draft of the rows that can be sent again.
 
-        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, the copy goes on.
 
         :param id: The id of the batch (required)
         :type id: int

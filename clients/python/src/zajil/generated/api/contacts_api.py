@@ -2242,7 +2242,7 @@ class ContactsApi:
     ) -> models.Done:
         """Deletes a named group.
 
-        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+        Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any other draft that names the group then needs a new audience or exclusion before it can start. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int
@@ -2321,7 +2321,7 @@ class ContactsApi:
     ) -> ApiResponse[models.Done]:
         """Deletes a named group.
 
-        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+        Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any other draft that names the group then needs a new audience or exclusion before it can start. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int
@@ -2400,7 +2400,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Deletes a named group.
 
-        Gets 409 while an unfinished batch sends to the group or excludes it. No contact is deleted.
+        Gets 409 while a scheduled, running or paused batch sends to the group or excludes it. Any other draft that names the group then needs a new audience or exclusion before it can start. No contact is deleted.
 
         :param id: The id of the group (required)
         :type id: int

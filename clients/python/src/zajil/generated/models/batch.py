@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
+from zajil.generated.models.batch_copy import BatchCopy
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.duplicates import Duplicates
@@ -35,6 +36,7 @@ class Batch(BaseModel):
     audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
     audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
+    copy: Optional[BatchCopy] = Field(default=None, description="Set while Zajil copies its rows, and if that has failed.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
     date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
@@ -44,8 +46,8 @@ class Batch(BaseModel):
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
-    incomplete: Optional[StrictBool] = Field(default=None, description="Whether the rows of a retry or of an audience are not all copied. The batch then cannot be started or sealed. If the request was interrupted, repeat it.")
-    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
+    incomplete: Optional[StrictBool] = Field(default=None, description="Whether its rows are not all copied. The batch then cannot be started or sealed.")
+    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The batch does not start if it would send to more people than this.")
@@ -60,14 +62,14 @@ class Batch(BaseModel):
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
-    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced` or `replacement_unfinished`.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`, `group_deleted` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -117,6 +119,9 @@ class Batch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of copy
+        if self.copy:
+            _dict['copy'] = self.copy.to_dict()
         # override the default output from pydantic by calling `to_dict()` of exclude
         if self.exclude:
             _dict['exclude'] = self.exclude.to_dict()
@@ -165,6 +170,11 @@ class Batch(BaseModel):
         # and model_fields_set contains the field
         if self.auto_pause is None and "auto_pause" in self.model_fields_set:
             _dict['auto_pause'] = None
+
+        # set to None if copy (nullable) is None
+        # and model_fields_set contains the field
+        if self.copy is None and "copy" in self.model_fields_set:
+            _dict['copy'] = None
 
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
@@ -282,6 +292,7 @@ class Batch(BaseModel):
             "audience_checked_at": obj.get("audience_checked_at"),
             "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
+            "copy": BatchCopy.from_dict(obj["copy"]) if obj.get("copy") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
             "date_order": obj.get("date_order"),

@@ -15,6 +15,7 @@ from typing_extensions import Annotated
 from zajil.generated.models.audience_check import AudienceCheck
 from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
+from zajil.generated.models.batch_copy import BatchCopy
 from zajil.generated.models.batch_pause import BatchPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.batch_wait import BatchWait
@@ -34,6 +35,7 @@ from zajil.generated.models.retry_option import RetryOption
 from zajil.generated.models.sending_hours import SendingHours
 from zajil.generated.models.template_change import TemplateChange
 from zajil.generated.models.time_zone_rows import TimeZoneRows
+from zajil.generated.models.upload_result import UploadResult
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -46,6 +48,7 @@ class BatchDetail(BaseModel):
     audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
     audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
+    copy: Optional[BatchCopy] = Field(default=None, description="Set while Zajil copies its rows, and if that has failed.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
     date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
@@ -55,8 +58,8 @@ class BatchDetail(BaseModel):
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
-    incomplete: Optional[StrictBool] = Field(default=None, description="Whether the rows of a retry or of an audience are not all copied. The batch then cannot be started or sealed. If the request was interrupted, repeat it.")
-    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
+    incomplete: Optional[StrictBool] = Field(default=None, description="Whether its rows are not all copied. The batch then cannot be started or sealed.")
+    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The batch does not start if it would send to more people than this.")
@@ -71,7 +74,7 @@ class BatchDetail(BaseModel):
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
-    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced` or `replacement_unfinished`.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_incomplete`, `batch_replaced`, `group_deleted` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
@@ -81,6 +84,8 @@ class BatchDetail(BaseModel):
     audience_check: Optional[AudienceCheck] = Field(default=None, description="Set while the batch checks who still belongs to its audience.")
     button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="Rows by the first button that their recipient tapped.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
+    copied: Optional[UploadResult] = Field(default=None, description="For ten minutes after the `audience` of a new batch was copied: the result of the copy. The response then has its warnings, too.")
+    copy_error: Optional[ErrorCause] = Field(default=None, description="Why the last attempt to copy its rows has failed. The copy goes on by itself.")
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
     deleted_instances: Optional[List[StrictStr]] = Field(default=None, description="Names of its instances that were deleted. Their unsent rows are `cancelled`.")
     duplicate_rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
@@ -111,7 +116,7 @@ class BatchDetail(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "copied", "copy_error", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -161,6 +166,9 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of copy
+        if self.copy:
+            _dict['copy'] = self.copy.to_dict()
         # override the default output from pydantic by calling `to_dict()` of exclude
         if self.exclude:
             _dict['exclude'] = self.exclude.to_dict()
@@ -194,6 +202,12 @@ class BatchDetail(BaseModel):
             for _item_button_taps in self.button_taps:
                 _items.append(_item_button_taps.to_dict() if _item_button_taps is not None else None)
             _dict['button_taps'] = _items
+        # override the default output from pydantic by calling `to_dict()` of copied
+        if self.copied:
+            _dict['copied'] = self.copied.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of copy_error
+        if self.copy_error:
+            _dict['copy_error'] = self.copy_error.to_dict()
         # override the default output from pydantic by calling `to_dict()` of cost
         if self.cost:
             _dict['cost'] = self.cost.to_dict()
@@ -269,6 +283,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.auto_pause is None and "auto_pause" in self.model_fields_set:
             _dict['auto_pause'] = None
+
+        # set to None if copy (nullable) is None
+        # and model_fields_set contains the field
+        if self.copy is None and "copy" in self.model_fields_set:
+            _dict['copy'] = None
 
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
@@ -375,6 +394,16 @@ class BatchDetail(BaseModel):
         if self.audience_check is None and "audience_check" in self.model_fields_set:
             _dict['audience_check'] = None
 
+        # set to None if copied (nullable) is None
+        # and model_fields_set contains the field
+        if self.copied is None and "copied" in self.model_fields_set:
+            _dict['copied'] = None
+
+        # set to None if copy_error (nullable) is None
+        # and model_fields_set contains the field
+        if self.copy_error is None and "copy_error" in self.model_fields_set:
+            _dict['copy_error'] = None
+
         # set to None if cost (nullable) is None
         # and model_fields_set contains the field
         if self.cost is None and "cost" in self.model_fields_set:
@@ -421,6 +450,7 @@ class BatchDetail(BaseModel):
             "audience_checked_at": obj.get("audience_checked_at"),
             "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
+            "copy": BatchCopy.from_dict(obj["copy"]) if obj.get("copy") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
             "date_order": obj.get("date_order"),
@@ -456,6 +486,8 @@ class BatchDetail(BaseModel):
             "audience_check": AudienceCheck.from_dict(obj["audience_check"]) if obj.get("audience_check") is not None else None,
             "button_taps": [ButtonTaps.from_dict(_item) for _item in obj["button_taps"]] if obj.get("button_taps") is not None else None,
             "by_status": obj.get("by_status"),
+            "copied": UploadResult.from_dict(obj["copied"]) if obj.get("copied") is not None else None,
+            "copy_error": ErrorCause.from_dict(obj["copy_error"]) if obj.get("copy_error") is not None else None,
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "deleted_instances": obj.get("deleted_instances"),
             "duplicate_rows": obj.get("duplicate_rows"),

@@ -10,6 +10,7 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from zajil.generated.models.translation_values import TranslationValues
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -24,8 +25,10 @@ class BatchTemplate(BaseModel):
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values by the names of the template variables. `{{column}}` inserts the value of a column. A variable without a value here takes the column of its own name.")
     replace_line_breaks: Optional[StrictBool] = Field(default=None, description="Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp allows none in templates, so by default such a row is refused.")
+    translations: Optional[List[TranslationValues]] = Field(default=None, description="With `language_column`: the values and files of up to 63 other languages. What a translation does not have here, it takes from `parameters`, `components` and `media`.")
+    use_samples: Optional[StrictBool] = Field(default=None, description="Only for batches: whether each language for which the request names no file gets the picture or video that was uploaded with its translation. Not with `components`.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["components", "language", "language_column", "name", "parameters", "replace_line_breaks"]
+    __properties: ClassVar[List[str]] = ["components", "language", "language_column", "name", "parameters", "replace_line_breaks", "translations", "use_samples"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -69,6 +72,12 @@ class BatchTemplate(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in translations (list)
+        _items = []
+        if self.translations:
+            for _item_translations in self.translations:
+                _items.append(_item_translations.to_dict() if _item_translations is not None else None)
+            _dict['translations'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -99,6 +108,16 @@ class BatchTemplate(BaseModel):
         if self.replace_line_breaks is None and "replace_line_breaks" in self.model_fields_set:
             _dict['replace_line_breaks'] = None
 
+        # set to None if translations (nullable) is None
+        # and model_fields_set contains the field
+        if self.translations is None and "translations" in self.model_fields_set:
+            _dict['translations'] = None
+
+        # set to None if use_samples (nullable) is None
+        # and model_fields_set contains the field
+        if self.use_samples is None and "use_samples" in self.model_fields_set:
+            _dict['use_samples'] = None
+
         return _dict
 
     @classmethod
@@ -116,7 +135,9 @@ class BatchTemplate(BaseModel):
             "language_column": obj.get("language_column"),
             "name": obj.get("name"),
             "parameters": obj.get("parameters"),
-            "replace_line_breaks": obj.get("replace_line_breaks")
+            "replace_line_breaks": obj.get("replace_line_breaks"),
+            "translations": [TranslationValues.from_dict(_item) for _item in obj["translations"]] if obj.get("translations") is not None else None,
+            "use_samples": obj.get("use_samples")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -40,10 +40,11 @@ class ChannelTemplate(BaseModel):
     rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `incorrect_category`.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do if the template cannot be sent, or its quality is low.")
     remedy_cause: Optional[ErrorCause] = Field(default=None, description="`remedy` with its code.")
+    sample_media_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the picture or video that was uploaded with this translation through Zajil. The file is kept for 400 days, unless you delete it.")
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "edited_at", "instance", "language", "max_price", "message_send_ttl_seconds", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "edited_at", "instance", "language", "max_price", "message_send_ttl_seconds", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "sample_media_id", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -149,6 +150,11 @@ class ChannelTemplate(BaseModel):
         if self.remedy_cause is None and "remedy_cause" in self.model_fields_set:
             _dict['remedy_cause'] = None
 
+        # set to None if sample_media_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.sample_media_id is None and "sample_media_id" in self.model_fields_set:
+            _dict['sample_media_id'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
@@ -181,6 +187,7 @@ class ChannelTemplate(BaseModel):
             "rejection_reason": obj.get("rejection_reason"),
             "remedy": obj.get("remedy"),
             "remedy_cause": ErrorCause.from_dict(obj["remedy_cause"]) if obj.get("remedy_cause") is not None else None,
+            "sample_media_id": obj.get("sample_media_id"),
             "status": obj.get("status"),
             "stop_buttons": [StopButton.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })

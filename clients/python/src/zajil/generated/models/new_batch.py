@@ -32,6 +32,7 @@ class NewBatch(BaseModel):
     A batch: messages for all rows of the lists that are uploaded to it.
     """ # noqa: E501
     account_rules: Optional[StrictBool] = Field(default=None, description="Whether rules that are left out come from the account. Default: true.")
+    audience: Optional[Audience] = Field(default=None, description="All recipients of the batch. Zajil copies them in the background, and then seals the batch. It needs the permission `manage_contacts`.")
     audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked` (default) skips people who have left the audience or are now excluded. `growing` also adds those who join its groups before the start. `fixed` does neither.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every instance must have it.")
@@ -55,12 +56,13 @@ class NewBatch(BaseModel):
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     skip_identical: Optional[StrictBool] = Field(default=None, description="With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier row with exactly the same message. Default: false.")
-    start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically (RFC 3339), at most 30 days ahead, and at most 15 minutes ago.")
+    start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically (RFC 3339), at most 30 days ahead. A past time starts it at once. It may be a day ago with an API key, and otherwise 15 minutes.")
+    start_now: Optional[StrictBool] = Field(default=None, description="With `audience`: whether the batch starts as soon as its recipients are copied. Default: false.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template, in place of `content`.")
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "date_order", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "audience", "audience_mode", "auto_pause", "channel_template", "content", "country", "date_order", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "start_now", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -104,6 +106,9 @@ class NewBatch(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of audience
+        if self.audience:
+            _dict['audience'] = self.audience.to_dict()
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
@@ -131,6 +136,11 @@ class NewBatch(BaseModel):
         # and model_fields_set contains the field
         if self.account_rules is None and "account_rules" in self.model_fields_set:
             _dict['account_rules'] = None
+
+        # set to None if audience (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience is None and "audience" in self.model_fields_set:
+            _dict['audience'] = None
 
         # set to None if audience_mode (nullable) is None
         # and model_fields_set contains the field
@@ -247,6 +257,11 @@ class NewBatch(BaseModel):
         if self.start_at is None and "start_at" in self.model_fields_set:
             _dict['start_at'] = None
 
+        # set to None if start_now (nullable) is None
+        # and model_fields_set contains the field
+        if self.start_now is None and "start_now" in self.model_fields_set:
+            _dict['start_now'] = None
+
         # set to None if template_id (nullable) is None
         # and model_fields_set contains the field
         if self.template_id is None and "template_id" in self.model_fields_set:
@@ -275,6 +290,7 @@ class NewBatch(BaseModel):
 
         _obj = cls.model_validate({
             "account_rules": obj.get("account_rules"),
+            "audience": Audience.from_dict(obj["audience"]) if obj.get("audience") is not None else None,
             "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
@@ -299,6 +315,7 @@ class NewBatch(BaseModel):
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "skip_identical": obj.get("skip_identical"),
             "start_at": obj.get("start_at"),
+            "start_now": obj.get("start_now"),
             "template_id": obj.get("template_id"),
             "template_variables": obj.get("template_variables"),
             "ttl": obj.get("ttl")

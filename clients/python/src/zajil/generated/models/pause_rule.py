@@ -17,6 +17,7 @@ class PauseRule(str, Enum):
     ON_RESTRICTION = 'on_restriction'
     TEMPLATE_EDITED = 'template_edited'
     AUDIENCE_GONE = 'audience_gone'
+    VALUES_CHANGED = 'values_changed'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

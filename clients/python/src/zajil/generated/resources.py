@@ -882,11 +882,11 @@ class AsyncBatchesResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
-        with_retries: Optional[bool] = None,
         left_out: Optional[bool] = None,
+        with_retries: Optional[bool] = None,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, with_retries=with_retries, left_out=left_out)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, left_out=left_out, with_retries=with_retries)
 
     get_campaign_report = get_batch_report
 

@@ -1956,8 +1956,8 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
     ) -> str:
         """Downloads a report of a batch as CSV.
 
@@ -2063,8 +2063,8 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
     ) -> ApiResponse[str]:
         """Downloads a report of a batch as CSV.
 
@@ -2170,8 +2170,8 @@ class BatchesApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
         left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
     ) -> RESTResponseType:
         """Downloads a report of a batch as CSV.
 

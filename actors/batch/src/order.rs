@@ -98,6 +98,15 @@ impl BatchRecord {
         self.open_order().is_some() || self.has_partial_copy()
     }
 
+    /// Returns why the batch will not get all the rows of its copy.
+    pub fn why_copy_ended(&self) -> Option<Problem> {
+        let is_cancelled = self.order.is_some() && self.life.state.is_ended();
+        let failure = self.copy_failure.clone();
+        failure
+            .filter(|_| self.copying.is_some())
+            .or_else(|| (is_cancelled && self.retry_of.is_none()).then(problem::copy_cancelled))
+    }
+
     /// Refuses rows from a client if the order of the batch brings all its rows.
     pub fn check_takes_uploads(&self) -> Result<(), BatchError> {
         match self.open_order() {

@@ -21,7 +21,7 @@ use super::{BatchRecord, Batches, Wording};
 const MAX_WARNINGS: usize = 20;
 
 impl Batches {
-    /// Warns of the unfinished batches to contacts whose message uses one of these columns.
+    /// Warns of the unfinished batches to contacts, and their follow-ups, that use these columns.
     #[boxed]
     pub async fn warn_of_changed_columns(
         &self,
@@ -33,7 +33,9 @@ impl Batches {
         }
         let warning = |record: BatchRecord| {
             let used = record.used_columns(changed);
-            if used.is_empty() || record.life.state.is_ended() || !record.audience.has_contacts() {
+            let has_contacts =
+                record.audience.has_contacts() || record.inherited.audience.has_contacts();
+            if used.is_empty() || record.life.state.is_ended() || !has_contacts {
                 return None;
             }
             let columns = Vec::from_iter(used.iter().map(|name| format!("`{name}`"))).join(", ");

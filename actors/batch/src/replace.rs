@@ -49,7 +49,7 @@ pub struct Revision {
     pub exclude: Audience,
     pub deleted_groups: DeletedGroups,
     pub people: KeptPeople,
-    /// Whether the new batch starts if the old one is paused at its start.
+    /// Whether the new batch starts if the old one has. Only a pause for old values ends.
     pub resumes: bool,
 }
 
@@ -128,10 +128,12 @@ impl Batches {
         let order = Order {
             source: Source::Audience(kept, to_read),
             seals: old.life.sealed,
-            start: if revision.resumes && !is_draft {
+            start: if is_draft || !revision.resumes {
+                Start::Separate
+            } else if old.is_paused_by_values() {
                 Start::Wanted
             } else {
-                Start::Separate
+                Start::Paused
             },
             replaces: Some(record.prepare_to_replace(view, false)),
         };
@@ -323,7 +325,7 @@ impl BatchRecord {
         self.check_complete()?;
         let problem = match self.life.state {
             state if state.is_ended() => problem::batch_ended(state),
-            _ if self.is_paused_by_values() => return Ok(()),
+            BatchState::Paused if self.pauses_for_old_values() => return Ok(()),
             state if state != BatchState::Draft || self.life.is_counting() => {
                 problem::batch_begun()
             }

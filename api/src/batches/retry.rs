@@ -105,8 +105,16 @@ fn warnings(api: &ApiState, plan: &RetryPlan, source: BatchId) -> Vec<Problem> {
         .waiting
         .map(|(rows, until)| problem::retry_leaves_out(ApiTime(until), rows, source));
     let risk = plan.takes_unknown().then(problem::retry_may_repeat);
-    [continued, risk, start, left, plan.why_left_to_follow_up()]
-        .into_iter()
-        .flatten()
-        .collect()
+    let missing = plan.source.why_copy_ended();
+    [
+        missing,
+        continued,
+        risk,
+        start,
+        left,
+        plan.why_left_to_follow_up(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }

@@ -32,6 +32,7 @@ pub(super) fn warnings_of_audience(view: &BatchView) -> Vec<Problem> {
     let limit = record.rules.max_people;
     if record.life.state == BatchState::Draft
         && !record.life.is_counting()
+        && !record.is_incomplete()
         && let Some(above) = TooManyPeople::of(view.progress.without_withdrawn().accepted, limit)
     {
         warnings.push(problem::above_max_people(above.people, above.max_people));

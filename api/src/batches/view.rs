@@ -152,14 +152,11 @@ pub(crate) async fn show_batch_detail(
 /// An audience that was refused as a whole has left nothing to show.
 fn show_copy(record: &BatchRecord) -> Option<BatchCopy> {
     let start = record.open_order().map(|order| order.start);
-    let failure = record
-        .copy_failure
-        .as_ref()
-        .filter(|_| record.copying.is_some());
+    let failure = record.why_copy_ended();
     (record.is_incomplete() || failure.is_some()).then(|| BatchCopy {
         starts: start.is_some_and(|start| start != Start::Separate),
         paused: start == Some(Start::Paused),
-        failure: failure.map(Cause::from),
+        failure: failure.as_ref().map(Cause::from),
     })
 }
 

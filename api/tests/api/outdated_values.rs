@@ -106,6 +106,20 @@ async fn change_that_no_message_shows_causes_no_pause() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn import_names_a_follow_up_that_keeps_its_values() {
+    let (server, first) = with_reminder("checked").await;
+    fates(&server, first).await;
+    let audience = json!({ "batches": [{ "batch_id": first }] });
+    let fields = json!({ "content": "Still {{Due}} due", "audience": audience });
+    let second = create(&server, to_club(&fields)).await;
+
+    let imported = owe(&server, [900, 50, 300], "Abha").await;
+
+    let warning = imported.cause("waiting_values_changed");
+    assert_eq!(warning["values"]["batch"], second.to_string());
+}
+
+#[tokio::test(start_paused = true)]
 async fn fixed_and_started_campaigns_keep_their_values() {
     for (mode, has_started) in [("fixed", false), ("checked", true)] {
         let (server, id) = with_reminder(mode).await;

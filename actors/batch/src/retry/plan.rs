@@ -31,7 +31,7 @@ pub struct RetryPlan {
     pub interrupted: Option<Box<BatchRecord>>,
     /// The id that is reserved for the retry, if any.
     pub id: Option<BatchId>,
-    pub(super) source: Box<BatchRecord>,
+    pub source: Box<BatchRecord>,
     pub(super) senders: Vec<Sender>,
     pub start_at: Option<Timestamp>,
     pub(super) end_at: Option<Timestamp>,

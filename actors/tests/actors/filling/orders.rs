@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use zajil_actors::batch::{
-    BatchSettings, BatchView, CampaignRequest, Duplicates, NewBatch, Provenance, Recipients,
+    BatchSettings, BatchView, CampaignRequest, Duplicates, KeptPeople, NewBatch, Provenance,
+    Recipients, Revision,
 };
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::{BatchCommand, BatchState};
@@ -167,6 +168,39 @@ async fn pause_during_the_copy_holds_every_row() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn campaign_that_was_paused_during_its_copy_can_be_renewed() {
+    let shop = Shop::new(1).await;
+    let id = shop.half_copied(shop.batch(), shop.group().await).await;
+    shop.command_during_copy(id, BatchCommand::Pause).await;
+    shop.end_of(id).await;
+    let (batches, record) = (shop.cluster.engine(1).batches(), shop.view(id).await.record);
+    let revision = Revision {
+        text: record.text.clone(),
+        audience: record.audience.clone(),
+        exclude: Audience::default(),
+        deleted_groups: record.deleted_groups,
+        people: KeptPeople::All,
+        resumes: true,
+    };
+
+    let old = batches.replaceable(&record).await.unwrap();
+    let planned = batches
+        .plan_replacement(&old, None, revision)
+        .await
+        .unwrap();
+    let (new, provenance) = (planned.record.id, Provenance::default());
+    batches
+        .create_planned(planned, &provenance, Vec::new())
+        .await
+        .unwrap();
+    batches.await_order(shop.account, new).await.unwrap();
+
+    assert_eq!(shop.end_of(new).await, (BatchState::Paused, 0));
+    shop.command_during_copy(new, BatchCommand::Resume).await;
+    assert_eq!(shop.end_of(new).await, (BatchState::Finished, PEOPLE));
+}
+
+#[tokio::test(start_paused = true)]
 async fn cancel_during_the_copy_ends_it() {
     let shop = Shop::new(1).await;
     let id = shop.half_copied(shop.batch(), shop.group().await).await;
@@ -174,7 +208,12 @@ async fn cancel_during_the_copy_ends_it() {
     shop.command_during_copy(id, BatchCommand::Cancel).await;
 
     assert_eq!(shop.end_of(id).await, (BatchState::Cancelled, 0));
-    assert_eq!(shop.view(id).await.progress.accepted, 2_000);
+    let view = shop.view(id).await;
+    assert_eq!(view.progress.accepted, 2_000);
+    assert_eq!(
+        view.record.why_copy_ended().unwrap().code(),
+        "copy_cancelled"
+    );
 }
 
 #[tokio::test(start_paused = true)]

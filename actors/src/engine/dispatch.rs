@@ -107,10 +107,10 @@ requests! {
     callbacks::standby::HoldReplies,
     batch::review::ReviewTemplate,
     batch::check::CheckAgain,
+    instance::commands::obstacle::GetObstacle,
     batch::group_deletion::ReleaseGroup,
     batch::order::request::PlaceOrder,
     batch::order::wait::AwaitOrder,
-    instance::commands::obstacle::GetObstacle,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

@@ -61,7 +61,7 @@ async fn press(run: &BenchOptions, program: Program, rows: u32) -> Result<Waits>
         let imported = node
             .customer
             .call(Method::POST, &path, list.timeout(seconds(3_600)));
-        imported.await?.expect_status(200);
+        imported.await?.expect_status(201);
     }
     node.read_templates().await;
     let user = node.browser().await;

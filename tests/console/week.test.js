@@ -166,7 +166,8 @@ async function followUp(user) {
   await user.sees("Guest", "#preview");
   await user.continueTo("Schedule");
   await user.continueTo("Review");
-  await send(user);
+  await user.follow("css=[action$=start] button");
+  await user.sees("campaign:finished", "#state");
 }
 
 /**
@@ -180,14 +181,11 @@ async function retry(user) {
   await user.follow("Retry");
   await user.inspect("week-retry");
   await user.follow("Review retry");
-  await send(user);
-  return failed.sort();
-}
-
-/** @param {User} user */
-async function send(user) {
   await user.follow("css=[action$=start] button");
-  await user.sees("campaign:finished", "#state");
+  await until("the messages of the retry", () => user.site.reached().length >= failed.length);
+  // Once its retry has ended, the campaign shows its own state again.
+  await user.sees("campaign:cancelled", "#state");
+  return failed.sort();
 }
 
 /** @param {User} user */

@@ -109,7 +109,7 @@ async fn change_that_no_message_shows_causes_no_pause() {
 async fn import_names_a_follow_up_that_keeps_its_values() {
     let (server, first) = with_reminder("checked").await;
     fates(&server, first).await;
-    let audience = json!({ "batches": [{ "batch_id": first }] });
+    let audience = json!({ "batches": [{ "batch_id": first, "outcome": "all" }] });
     let fields = json!({ "content": "Still {{Due}} due", "audience": audience });
     let second = create(&server, to_club(&fields)).await;
 

@@ -33,6 +33,17 @@ async fn state(cluster: &Cluster, batch: &str) -> Value {
     cluster.customer.must_get(batch).await["state"].take()
 }
 
+/// Returns the node that has the actor of the only batch.
+async fn owner_of_batches(cluster: &Cluster) -> u8 {
+    for node in cluster.running() {
+        let page = cluster.node(node).get("/metrics/batches").await.text();
+        if page.contains("zajil_batch_state{") {
+            return node;
+        }
+    }
+    panic!("no node has opened the batch");
+}
+
 /// Records a barrier for each instance, from now until [`end_barriers`].
 fn begin_barriers(cluster: &mut Cluster) {
     let from = wall_micros();
@@ -117,7 +128,7 @@ async fn batch_is_controlled_at_any_node_and_survives_a_kill() -> Result<()> {
 async fn campaign_to_a_group_survives_the_kill_of_its_owner() -> Result<()> {
     let builder = ClusterBuilder::new().paces(vec![Pace::new(1_000.0, 1_000)]);
     let mut cluster = builder.start("cluster copy").await?;
-    let (group, instance) = (RecipientFile::valid(0..100_000), cluster.instances[0]);
+    let (group, instance) = (RecipientFile::valid(0..20_000), cluster.instances[0]);
     import_group(&cluster.customer, &group).await?;
     // A kill while a message leaves would make its outcome unknown.
     cluster.customer.pause(instance).await;
@@ -127,20 +138,18 @@ async fn campaign_to_a_group_survives_the_kill_of_its_owner() -> Result<()> {
     });
 
     let batch = cluster.customer.create_batch(&body).await;
-    // Each node is killed once, so the owner is among them.
-    for (node, rows) in [(1, 10_000), (2, 35_000), (3, 60_000)] {
-        let reached = async || {
-            let shown = cluster.customer.get(&batch).await;
-            shown.json()["data"]["taken"]
-                .as_u64()
-                .filter(|taken| *taken >= rows)
-        };
-        let taken = zajil_tests::until("rows are copied", seconds(300), reached).await;
-        assert!(taken < group.rows, "the copy has ended before the kill");
-        cluster.kill(node).await;
-        cluster.await_owned(seconds(60)).await;
-        cluster.start(node).await?;
-    }
+    let has_begun = async || {
+        let shown = cluster.customer.get(&batch).await;
+        shown.json()["data"]["taken"]
+            .as_u64()
+            .filter(|taken| *taken > 0)
+    };
+    let taken = zajil_tests::until("rows are copied", seconds(300), has_begun).await;
+    let owner = owner_of_batches(&cluster).await;
+    cluster.kill(owner).await;
+    assert!(taken < group.rows / 2, "the kill has come too late");
+    cluster.await_owned(seconds(60)).await;
+    cluster.start(owner).await?;
     cluster.await_balanced(seconds(120)).await;
     cluster.customer.resume(instance).await;
 

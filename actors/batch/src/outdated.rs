@@ -12,10 +12,9 @@ use zajil_model::column::are_same;
 use zajil_model::id::AccountId;
 use zajil_model::message::Payload;
 use zajil_model::problem::{self, Problem};
-use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::{BatchRecord, Batches, Wording};
+use super::{BatchError, BatchRecord, Batches, Wording};
 
 /// Number of batches of which an import warns. It is more than anybody schedules at a time.
 const MAX_WARNINGS: usize = 20;
@@ -27,26 +26,31 @@ impl Batches {
         &self,
         account: AccountId,
         changed: &[&str],
-    ) -> Result<Vec<Problem>, StoreError> {
+    ) -> Result<Vec<Problem>, BatchError> {
+        let mut warnings = Vec::new();
         if changed.is_empty() {
-            return Ok(Vec::new());
+            return Ok(warnings);
         }
-        let warning = |record: BatchRecord| {
-            let used = record.used_columns(changed);
-            let has_contacts =
-                record.audience.has_contacts() || record.inherited.audience.has_contacts();
-            if used.is_empty() || record.life.state.is_ended() || !has_contacts {
-                return None;
+        for record in self.unfinished(account).await?.into_iter().rev() {
+            let (used, audience) = (record.used_columns(changed), &record.audience);
+            if used.is_empty() || record.life.state.is_ended() {
+                continue;
+            }
+            let has_contacts = audience.has_contacts() || record.inherited.audience.has_contacts();
+            if !has_contacts && !self.follows_contacts(account, audience).await? {
+                continue;
             }
             let columns = Vec::from_iter(used.iter().map(|name| format!("`{name}`"))).join(", ");
-            Some(if record.pauses_for_old_values() {
+            warnings.push(if record.pauses_for_old_values() {
                 problem::draft_values_changed(record.id, columns)
             } else {
                 problem::waiting_values_stay(record.id, columns)
-            })
-        };
-        let unfinished = self.unfinished(account).await?.into_iter().rev();
-        Ok(unfinished.filter_map(warning).take(MAX_WARNINGS).collect())
+            });
+            if warnings.len() == MAX_WARNINGS {
+                break;
+            }
+        }
+        Ok(warnings)
     }
 }
 

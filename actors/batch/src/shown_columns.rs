@@ -50,7 +50,7 @@ impl Batches {
     }
 
     /// Whether a batch of the audience took contacts, itself or through any number of follow-ups.
-    async fn follows_contacts(
+    pub(super) async fn follows_contacts(
         &self,
         account: AccountId,
         audience: &Audience,

@@ -26,6 +26,7 @@ use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
 
+mod barriers;
 mod carry_over;
 mod contact_groups;
 pub mod dispatch;
@@ -103,6 +104,9 @@ impl Engine {
             let resume = duties::resume_all(engine.opt_outs().clone(), Shard::all().collect());
             engine.duties().spawn(resume);
         } else {
+            let reader = engine.0.node.barriers.reader().await?;
+            let follow = engine.clone().follow_barrier_logs(reader);
+            engine.duties().spawn(follow);
             let interval = Lifetime::SETTINGS.usable;
             engine.duties().every(
                 "shared_settings",

@@ -3,8 +3,8 @@
 //!
 //! The change is stored first. Then the lease rows are read, and every node with a live lease has
 //! to confirm two things: it has applied the change, and it has submitted or taken back all
-//! messages that it had checked before the change. If a node cannot be reached, the barrier waits
-//! until the lease of that node has ended. After that, the node can no longer send.
+//! messages that it had checked before the change. A node whose lease has ended need not confirm,
+//! because it can no longer send. A node that cannot be reached finds the change in the [`log`].
 //!
 //! A node that joins or acquires a shard writes its row first and then reads the stored changes. So
 //! it either sees the change itself, or is asked to confirm it.
@@ -12,6 +12,8 @@
 use std::collections::BTreeMap;
 
 use crate::lease::{Incarnation, LeaseRow, NodeId, NodeState};
+
+pub mod log;
 
 /// Nodes that still have to confirm a barrier.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

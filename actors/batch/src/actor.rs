@@ -12,8 +12,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use zajil_actors_runtime::Barrier;
 use zajil_actors_runtime::rows::Version;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::Epoch;
@@ -50,8 +50,8 @@ pub(super) enum BatchMsg {
     Counted(Result<Box<(Totals, Outlooks)>, BatchError>),
     TemplateRead(Result<TemplateReview, BatchError>),
     Stored(Box<PendingUpdate>, Result<WriteResult, StoreError>),
-    /// Instances were notified. Contains the names of the instances that have not confirmed.
-    Notified(BatchJob, Vec<String>),
+    /// Instances were notified.
+    Notified(BatchJob, Result<Barrier, EngineError>),
 }
 
 /// An update that is being stored.
@@ -143,7 +143,7 @@ impl Actor for BatchActor {
             BatchMsg::Counted(totals) => self.on_counted(&myself, state, totals),
             BatchMsg::TemplateRead(read) => self.on_template_read(&myself, state, read),
             BatchMsg::Stored(change, written) => self.on_stored(&myself, state, *change, written),
-            BatchMsg::Notified(job, missing) => self.on_notified(&myself, state, job, missing),
+            BatchMsg::Notified(job, barrier) => self.on_notified(&myself, state, job, barrier),
         }
         Ok(())
     }
@@ -373,12 +373,12 @@ impl BatchActor {
                 notify::upload_file(&ports, &record);
             }
             let finished = record.life.state == BatchState::Finished;
-            let missing = if job.notifies_instances() && !finished {
+            let barrier = if job.notifies_instances() && !finished {
                 notify::notify_instances(&ports, &record).await
             } else {
-                Vec::new()
+                Ok(Barrier::confirmed())
             };
-            if missing.is_empty() && record.life.state == BatchState::Cancelled {
+            if barrier == Ok(Barrier::confirmed()) && record.life.state == BatchState::Cancelled {
                 // All instances have confirmed, so nothing is left to do after a restart.
                 let delete = record.active_row().delete();
                 if let Err(error) = ports.rows.write(vec![delete]).await {
@@ -386,7 +386,7 @@ impl BatchActor {
                 }
             }
             // Ignore an error: if the actor has stopped, the caller retries with the next actor.
-            myself.send_message(BatchMsg::Notified(job, missing)).ok();
+            myself.send_message(BatchMsg::Notified(job, barrier)).ok();
         });
     }
 
@@ -395,13 +395,13 @@ impl BatchActor {
         myself: &ActorRef<BatchMsg>,
         state: &mut BatchActorState,
         job: BatchJob,
-        missing: Vec<String>,
+        barrier: Result<Barrier, EngineError>,
     ) {
         if job.notifies_instances() {
             let again = self.ports.clock.mono() + NOTIFY_RETRY_DELAY;
-            state.notify_at = (!missing.is_empty()).then_some(again);
+            state.notify_at = (barrier != Ok(Barrier::confirmed())).then_some(again);
         }
-        job.answer(Ok(Barrier { missing }));
+        job.answer(barrier.map_err(|error| BatchError::Unavailable(error.into())));
         self.run_next(myself, state);
     }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use zajil_actors_runtime::shard_router::{OwnerRequest, owner_request};
+use zajil_model::barrier::log::BarrierEntry;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
@@ -98,7 +99,47 @@ impl Batches {
             after: record.life.commands,
             max_people,
         };
+        let stops = matches!(command, BatchCommand::Pause | BatchCommand::Cancel);
+        if stops && self.0.ports.owned_epoch(record.id.shard()).is_err() {
+            return self.stop_remote(request).await;
+        }
         self.ask_owner(record.id, request).await
+    }
+
+    /// Executes a pause or cancel from the barrier log in the background, if this node owns the
+    /// batch and the command has not arrived over the link.
+    pub fn follow_command(&self, request: RunBatchCommand) {
+        if self.0.ports.owned_epoch(request.id.shard()).is_err() {
+            return;
+        }
+        let (batches, id) = (self.clone(), request.id);
+        let execute = async move {
+            let life = batches.record(request.account, id).await?.life;
+            let is_current = life.commands == request.after;
+            if !life.state.is_ended() && (is_current || request.command == BatchCommand::Cancel) {
+                request.execute(&batches).await?;
+            }
+            Ok::<_, BatchError>(())
+        };
+        self.0.ports.tracker.spawn(async move {
+            if let Err(error) = execute.await {
+                tracing::warn!(batch = %id, %error, "cannot execute a command from the barrier log");
+            }
+        });
+    }
+
+    /// Sends a pause or cancel to another node, and also through the barrier log if the node is
+    /// silent. So a batch stops even if its owner is cut off from the other nodes.
+    async fn stop_remote(&self, request: RunBatchCommand) -> Result<BatchUpdate, BatchError> {
+        let (ports, id) = (&self.0.ports, request.id);
+        let entry = BarrierEntry::Command(request.account, id, request.command, request.after);
+        let asked = Box::pin(ports.shard_router.execute(id.shard(), request, self));
+        let backed_up = ports
+            .barriers
+            .append_unless(vec![entry], asked, Result::is_ok);
+        // Without the owner's response, the caller gets an error and no promise, even if the log has
+        // the command.
+        backed_up.await.0?
     }
 
     /// Passes a job to the actor of a batch that has executed at least `after` commands.

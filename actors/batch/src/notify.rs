@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::{Barrier, EngineError};
+use zajil_model::barrier::log::BarrierEntry;
+use zajil_model::batch::BatchState;
 use zajil_tasks::join_all;
 
 use super::record::{BatchRecord, Sender};
@@ -28,18 +31,28 @@ pub(super) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
     }
 }
 
-/// Notifies every instance of the state of its part. Returns the names of those that have not
-/// confirmed.
-pub(super) async fn notify_instances(ports: &BatchPorts, record: &BatchRecord) -> Vec<String> {
-    let confirmations = record
-        .senders
-        .iter()
-        .map(|sender| notify_instance(ports, record, sender));
-    join_all(confirmations)
-        .await
-        .into_iter()
-        .flatten()
-        .collect()
+/// Notifies every instance of the state of its part. A pause or cancel that some do not confirm
+/// reaches them through the barrier log.
+///
+/// # Errors
+/// The log was needed, and cannot be written.
+pub(super) async fn notify_instances(
+    ports: &BatchPorts,
+    record: &BatchRecord,
+) -> Result<Barrier, EngineError> {
+    let over_link = Box::pin(async move {
+        let notify = |sender| notify_instance(ports, record, sender);
+        let silent = join_all(Vec::from_iter(record.senders.iter().map(notify))).await;
+        let missing = silent.into_iter().flatten().collect();
+        Ok(Barrier { missing })
+    });
+    match record.life.state {
+        BatchState::Paused | BatchState::Cancelled => {
+            let entry = BarrierEntry::Batch(record.id);
+            ports.barriers.enforce(vec![entry], over_link).await
+        }
+        BatchState::Draft | BatchState::Running | BatchState::Finished => over_link.await,
+    }
 }
 
 async fn notify_instance(

@@ -10,6 +10,7 @@ use zajil_actors_records::directory::{Directory, DirectoryError};
 use zajil_actors_records::identity::Identity;
 use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_actors_runtime::Barrier;
+use zajil_actors_runtime::barrier_log::BarrierLog;
 use zajil_actors_runtime::ids::{IdGenerator, ShardClocks};
 use zajil_actors_runtime::metrics::AcceptedMetrics;
 use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
@@ -275,6 +276,7 @@ pub struct BatchPorts {
     pub instances: Arc<dyn BatchInstances>,
     pub orders: Arc<dyn OrderPorts>,
     pub shard_router: ShardRouter,
+    pub barriers: BarrierLog,
     pub tracker: Tasks,
     pub accepted: AcceptedMetrics,
 }

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_actors_runtime::retry::retry;
 use zajil_actors_runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, OwnerRequest};
 use zajil_actors_runtime::{Barrier, EngineError};
+use zajil_model::barrier::log::BarrierEntry;
 use zajil_model::id::InstanceId;
+use zajil_model::instance::Instance;
 use zajil_model::problem;
 
 use super::Instances;
@@ -63,10 +66,23 @@ impl Instances {
             .execute(instance.shard(), request, self)
             .await
     }
-}
 
-/// Returns the barrier of a stored change that the owner of the instance did not confirm.
-fn unconfirmed(name: &str, error: OwnerError) -> Barrier {
-    tracing::warn!(instance = name, %error, "a stored change is not confirmed yet");
-    Barrier::of_instance(false, name)
+    /// Awaits the owner's confirmation of a stored change, and uses the barrier log without it.
+    async fn enforce(
+        &self,
+        instance: &Instance,
+        asked: BoxFuture<'_, Result<Result<Barrier, EngineError>, OwnerError>>,
+    ) -> Result<Barrier, EngineError> {
+        let confirmed = async move {
+            asked.await.unwrap_or_else(|error| {
+                tracing::warn!(instance = instance.name, %error, "a stored change is not confirmed yet");
+                Ok(Barrier::of_instance(false, &instance.name))
+            })
+        };
+        let (log, entry) = (
+            &self.node.barriers,
+            BarrierEntry::Instance(instance.account, instance.id),
+        );
+        log.enforce(vec![entry], Box::pin(confirmed)).await
+    }
 }

@@ -233,7 +233,11 @@ impl OptOuts {
                 let barrier = opt_outs.confirm_everywhere(account, &new).await;
                 opt_outs.feed.release(account, events).await;
                 if !barrier.as_ref().is_ok_and(Barrier::is_confirmed) {
-                    opt_outs.announce(Announcement::new(account, new.clone()));
+                    let announcement = Announcement::new(account, new.clone());
+                    if barrier.is_ok() {
+                        announcement.on_logged(opt_outs.node.clock.mono());
+                    }
+                    opt_outs.announce(announcement);
                 }
                 missing.extend(barrier.map_err(EngineError::midway)?.missing);
                 all.append(&mut new);

@@ -20,6 +20,7 @@ use zajil_storage::{MessageQueries, Store, StoreError};
 use zajil_tasks::{Tasks, boxed};
 
 use super::EngineError;
+use super::barrier_log::BarrierLog;
 use super::duties::Duties;
 use super::ids::{IdGenerator, OpenMode, ShardClocks};
 use super::shard_router::{ClusterAccess, RoutedStore, ShardRouter};
@@ -63,6 +64,7 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
+    pub barriers: BarrierLog,
     pub duties: Duties,
     pub(crate) upgrade: UpgradeCheck,
     pub metrics: Metrics,
@@ -95,6 +97,12 @@ impl NodeContext {
         };
         let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
         Self {
+            barriers: BarrierLog::new(
+                store.clone(),
+                clock.clone(),
+                ownership.clone(),
+                tasks.clone(),
+            ),
             duties: Duties::new(
                 store.clone(),
                 clock.clone(),

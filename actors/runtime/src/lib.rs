@@ -2,6 +2,7 @@
 //! work, metrics, and requests to the owner of a shard.
 
 mod append;
+pub mod barrier_log;
 pub mod cache;
 pub mod context;
 pub mod duties;

@@ -263,6 +263,7 @@ async fn start_batches(
             media: media.clone(),
         }),
         shard_router: node.shard_router.clone(),
+        barriers: node.barriers.clone(),
         tracker: node.tasks.clone(),
         identity: Identity::new(node.store.clone(), node.clock.clone()),
         accepted: node.metrics.accepted.clone(),

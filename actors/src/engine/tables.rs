@@ -232,6 +232,8 @@ const BOOKKEEPING: &[Declaration] = &[
     instance::uptime::UPTIME.declaration,
     key_quota::actor::RESERVATIONS.declaration,
     restore::rows::BASE.declaration,
+    runtime::barrier_log::ENDS.declaration,
+    runtime::barrier_log::RECORDS.declaration,
     runtime::shard_router::ownership_store::AUTHORITY.declaration,
     runtime::shard_router::ownership_store::CLOCK.declaration,
     runtime::shard_router::ownership_store::CLUSTER.declaration,

@@ -4,6 +4,7 @@
 mod appends;
 mod audience_checks;
 mod audit;
+mod barrier_log;
 mod campaigns;
 mod channel_holds;
 mod channel_templates;

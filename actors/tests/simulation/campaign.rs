@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use rand::Rng;
 use zajil_actors::batch::{BatchError, BatchUpdate, BatchView, NewRow, RowErrors};
 use zajil_actors::engine::Engine;
+use zajil_model::address::Address;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
@@ -25,6 +26,7 @@ use meta::{Fault, Meta};
 
 pub(crate) mod business;
 mod callbacks;
+pub(crate) mod cuts;
 pub(crate) mod days;
 pub(crate) mod held;
 pub(crate) mod meta;
@@ -251,11 +253,15 @@ async fn set_rules(
     engine.batches().change(&record, settings).await
 }
 
+fn address_of_row(n: u64) -> Address {
+    let (prefix, _) = days::AREAS[n as usize % days::AREAS.len()];
+    format!("{prefix}{n:07}").parse().expect("a phone number")
+}
+
 async fn upload_and_start(engine: &Engine, account: AccountId, id: BatchId) {
     let row = |n: u64| {
-        let (prefix, _) = days::AREAS[n as usize % days::AREAS.len()];
         Ok::<_, RowErrors>(NewRow {
-            recipient: format!("{prefix}{n:07}").parse().expect("a phone number"),
+            recipient: address_of_row(n),
             variables: vec![("name".to_owned(), "Sara".to_owned())],
             content: None,
             client_ref: None,

@@ -35,12 +35,12 @@ pub(crate) enum BarrierScope {
     Purged(InstanceId, Duration),
 }
 
-/// A confirmed pause, cancel, purge or opt-out. Until it ends, the messages in its scope must not
+/// A pause, cancel, purge or opt-out. Until it ends, the messages in its scope must not
 /// be sent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Barrier {
     pub(crate) of: BarrierScope,
-    /// When the barrier was confirmed.
+    /// When the barrier was confirmed, or has to hold without a confirmation.
     pub(crate) from: Duration,
     /// When the end of the barrier was requested.
     pub(crate) until: Option<Duration>,

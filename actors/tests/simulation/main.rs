@@ -226,6 +226,14 @@ fn campaign_goes_on_beside_one_that_is_held() {
 }
 
 #[test]
+fn barriers_hold_and_work_goes_on_during_a_cut() {
+    let (first, count) = seeds();
+    for seed in first..first + count.div_ceil(SEEDS_PER_CAMPAIGN) {
+        campaign::cuts::run(seed).unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+    }
+}
+
+#[test]
 fn campaign_keeps_its_sending_hours_for_days() {
     let (first, count) = seeds();
     for seed in first..first + count.div_ceil(3 * SEEDS_PER_CAMPAIGN) {

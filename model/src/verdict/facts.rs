@@ -36,7 +36,8 @@ pub struct NumberFacts {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeFacts {
     pub is_disk_full: bool,
-    /// The database has not confirmed lately that this node still owns the number.
+    /// The database has not confirmed lately that this node still owns the number, and that it
+    /// knows all [barriers](crate::barrier::log).
     pub lacks_lease: bool,
 }
 

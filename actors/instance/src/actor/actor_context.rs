@@ -81,9 +81,10 @@ impl ActorContext {
     }
 
     pub(super) fn node_facts(&self) -> NodeFacts {
+        let node = &self.context.node;
         NodeFacts {
-            is_disk_full: self.context.node.store.disk_pressure() == DiskPressure::Exhausted,
-            lacks_lease: !self.may_send(),
+            is_disk_full: node.store.disk_pressure() == DiskPressure::Exhausted,
+            lacks_lease: !self.may_send() || !node.barriers.is_caught_up(self.mono),
         }
     }
 

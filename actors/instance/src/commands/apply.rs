@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_records::directory::DirectoryError;
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::instance::Instance;
@@ -17,30 +18,32 @@ owner_request!(
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let changed = self.0;
-        let _in_turn = instances.context.directory.lock_instance(changed.id).await;
-        match instances.context.directory.reload_instance(&changed).await {
-            Ok(instance) => Ok(instances.apply_now(instance).await),
-            Err(error) => {
-                tracing::warn!(instance = %changed.id, %error, "cannot apply a change yet");
-                Ok(Barrier::of_instance(false, &changed.name))
-            }
-        }
+        let applied = instances.apply_stored(&changed).await;
+        Ok(applied.unwrap_or_else(|error| {
+            tracing::warn!(instance = %changed.id, %error, "cannot apply a change yet");
+            Barrier::of_instance(false, &changed.name)
+        }))
     }
 );
 
 impl Instances {
     /// Applies the stored settings of a changed instance: pace, pause and session. If the owner
-    /// does not respond, the returned barrier lists the instance as missing. The next owner of the
-    /// instance reads the stored settings.
+    /// does not respond, the returned barrier lists the instance as missing. The owner then finds
+    /// the change in the barrier log.
     ///
     /// # Errors
-    /// The owner refused the request.
+    /// The owner refused the request, or the change has reached neither the owner nor the log.
     #[boxed]
     pub async fn apply_instance(&self, instance: Arc<Instance>) -> Result<Barrier, EngineError> {
-        let applied = self
-            .ask_owner(instance.id, ApplyInstance(instance.clone()))
-            .await;
-        applied.unwrap_or_else(|error| Ok(super::unconfirmed(&instance.name, error)))
+        let asked = self.ask_owner(instance.id, ApplyInstance(instance.clone()));
+        self.enforce(&instance, Box::pin(asked)).await
+    }
+
+    /// Reads the settings of a changed instance from the store, and applies them on this node.
+    pub(crate) async fn apply_stored(&self, changed: &Instance) -> Result<Barrier, DirectoryError> {
+        let _in_turn = self.context.directory.lock_instance(changed.id).await;
+        let instance = self.context.directory.reload_instance(changed).await?;
+        Ok(self.apply_now(instance).await)
     }
 
     /// Applies settings on this node. An instance without an actor needs no notification, because

@@ -65,16 +65,14 @@ impl Instances {
     }
 
     /// Stops a deleted instance and cancels its unsettled messages. If the owner does not respond,
-    /// the returned barrier lists the instance as missing. The next owner of the shard then cancels
-    /// the messages.
+    /// the returned barrier lists the instance as missing. The owner then finds the deletion in the
+    /// barrier log, or the next owner cancels the messages.
     ///
     /// # Errors
     /// The cancel could not be stored.
     #[boxed]
     pub async fn remove_instance(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
-        let removed = self
-            .ask_owner(instance.id, RemoveInstance(instance.clone()))
-            .await;
-        removed.unwrap_or_else(|error| Ok(super::unconfirmed(&instance.name, error)))
+        let asked = self.ask_owner(instance.id, RemoveInstance(instance.clone()));
+        self.enforce(instance, Box::pin(asked)).await
     }
 }

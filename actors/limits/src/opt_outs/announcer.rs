@@ -1,10 +1,11 @@
 //! Tells the other nodes of requests in the background, until all have them.
 //!
 //! Each node has a task of its own, so one that hangs delays no other. The leases are read only
-//! every few seconds, for all requests together: they tell when nobody is left to tell.
+//! every few seconds, for all requests together: they tell when nobody is left to tell. A node that
+//! cannot be reached finds the requests in the [barrier log](logging).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,10 +17,13 @@ use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::{AccountId, MessageId, Shard};
 use zajil_model::lease::NodeId;
 use zajil_model::suppression::OptOutRequest;
+use zajil_model::time::Mono;
 use zajil_storage::RowWrite;
 
 use super::unconfirmed::Unconfirmed;
 use super::{OptOuts, pending};
+
+mod logging;
 
 /// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
 /// are read from their pending rows later.
@@ -43,6 +47,8 @@ pub(super) struct Announcement {
     pub(super) pending: Option<MessageId>,
     /// The owner follows the links of [early](super::early) requests again.
     pub(super) is_early: bool,
+    /// From when the barrier log has the requests.
+    pub(super) logged_at: OnceLock<Mono>,
     /// Counts the announcement in the backlog of the duty while it is in the queue.
     pub(super) _backlog: Option<Job>,
 }
@@ -64,6 +70,8 @@ impl Grouped for Behind {}
 struct State {
     queue: Unconfirmed<Arc<Announcement>>,
     is_confirming: bool,
+    /// The other nodes that may send, as of the last read of the leases.
+    live: Vec<NodeId>,
     /// Shards with pending rows that did not fit into the queue.
     overflowed: BTreeSet<Shard>,
 }
@@ -75,6 +83,7 @@ impl Announcement {
             requests,
             pending: None,
             is_early: false,
+            logged_at: OnceLock::new(),
             _backlog: None,
         }
     }
@@ -97,7 +106,14 @@ impl OptOuts {
         };
         self.start_telling(self.node.ownership.nodes());
         if !was_confirming {
-            self.node.duties.spawn(self.clone().confirm_all());
+            let opt_outs = self.clone();
+            self.node.duties.spawn(async move {
+                tokio::select! {
+                    biased;
+                    () = opt_outs.confirm_all() => {}
+                    () = opt_outs.keep_logging() => {}
+                }
+            });
         }
     }
 
@@ -152,7 +168,7 @@ impl OptOuts {
     }
 
     /// Ends when the queue is empty.
-    async fn confirm_all(self) {
+    async fn confirm_all(&self) {
         let job = self.node.duties.job(Self::NAME);
         loop {
             sleep(CONFIRM_INTERVAL).await;
@@ -163,7 +179,7 @@ impl OptOuts {
             if state.queue.size() == 0 {
                 state.is_confirming = false;
                 for shard in std::mem::take(&mut state.overflowed) {
-                    duties::resume(&self, shard);
+                    duties::resume(self, shard);
                 }
                 return;
             }
@@ -174,12 +190,7 @@ impl OptOuts {
         let end = self.announcer.state.lock().queue.end();
         let nodes = self.node.other_live_nodes().await?;
         self.start_telling(nodes.iter().copied());
-        let confirmed = self
-            .announcer
-            .state
-            .lock()
-            .queue
-            .take_confirmed(&nodes, end);
+        let confirmed = self.take_confirmed(nodes, end).await;
         let finished = self.finish(&confirmed).await;
         if finished.is_err() {
             let mut state = self.announcer.state.lock();

@@ -3,6 +3,7 @@
 use zajil_actors_runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, owner_request};
 use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::address::Address;
+use zajil_model::barrier::log::BarrierEntry;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
 use zajil_model::lease::NodeId;
@@ -25,7 +26,7 @@ owner_request!(
     #[traffic(BySize)]
     async fn execute(self, opt_outs: &OptOuts) -> Vec<String> {
         for (account, recipient, consent) in self.consents {
-            opt_outs.list.set_of(account).merge(&recipient, consent);
+            opt_outs.list.merge(account, &recipient, consent);
         }
         match self.barrier {
             Some(account) => opt_outs.senders.confirm(account).await,
@@ -54,8 +55,20 @@ impl OptOuts {
     }
 
     /// Tells every node that may send of requests that this node has applied. Each confirms that it
-    /// has submitted or dropped all messages that it had checked before.
+    /// has submitted or dropped all messages that it had checked before. The others find the
+    /// requests in the barrier log.
     pub(super) async fn confirm_everywhere(
+        &self,
+        account: AccountId,
+        requests: &[OptOutRequest],
+    ) -> Result<Barrier, EngineError> {
+        let entry = |request| BarrierEntry::of_request(account, request);
+        let entries = requests.iter().map(entry).collect();
+        let over_link = Box::pin(self.confirm_over_link(account, requests));
+        self.node.barriers.enforce(entries, over_link).await
+    }
+
+    async fn confirm_over_link(
         &self,
         account: AccountId,
         requests: &[OptOutRequest],

@@ -237,6 +237,11 @@ impl OptOutList {
         Ok(Consent::of_all(&stored))
     }
 
+    /// Applies what another node has learned about a person.
+    pub fn merge(&self, account: AccountId, person: &Address, consent: Consent) {
+        self.set_of(account).merge(person, consent);
+    }
+
     pub(super) fn add(&self, account: AccountId, requests: &[OptOutRequest]) {
         let set = self.set_of(account);
         requests.iter().for_each(|request| set.add(request));

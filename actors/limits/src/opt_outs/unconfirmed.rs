@@ -63,16 +63,36 @@ impl<T: Clone> Unconfirmed<T> {
         self.told.insert(node, position.max(self.position(node)));
     }
 
-    /// Removes the entries before `end` that all of `nodes` have confirmed. Read the nodes after
-    /// `end`: one that joins later finds these entries in the store.
-    pub(super) fn take_confirmed(&mut self, nodes: &[NodeId], end: u64) -> Vec<T> {
-        let positions = nodes.iter().map(|node| self.position(*node));
-        let count = positions.fold(end, u64::min).saturating_sub(self.first);
-        let taken: Vec<_> = self.entries.drain(..count as usize).collect();
-        self.first += count;
+    /// Returns the entries that one of `nodes` has not confirmed.
+    pub(super) fn lacked_by(&self, nodes: &[NodeId]) -> impl Iterator<Item = &T> {
+        let lacked = self
+            .entries
+            .range(self.count_confirmed(nodes, self.end())..);
+        lacked.map(|(entry, _)| entry)
+    }
+
+    /// Removes the entries before `end` that all of `nodes` have confirmed, and the next ones if
+    /// they need no confirmation. Read the nodes after `end`: one that joins later finds these
+    /// entries in the store.
+    pub(super) fn take_confirmed(
+        &mut self,
+        nodes: &[NodeId],
+        end: u64,
+        needs_none: impl Fn(&T) -> bool,
+    ) -> Vec<T> {
+        let confirmed = self.count_confirmed(nodes, end);
+        let next = self.entries.range(confirmed..);
+        let count = confirmed + next.take_while(|(entry, _)| needs_none(entry)).count();
+        let taken: Vec<_> = self.entries.drain(..count).collect();
+        self.first += count as u64;
         self.size -= taken.iter().map(|(_, size)| size).sum::<usize>();
         self.told.retain(|_, position| *position > self.first);
         taken.into_iter().map(|(entry, _)| entry).collect()
+    }
+
+    fn count_confirmed(&self, nodes: &[NodeId], end: u64) -> usize {
+        let positions = nodes.iter().map(|node| self.position(*node));
+        positions.fold(end, u64::min).saturating_sub(self.first) as usize
     }
 
     fn position(&self, node: NodeId) -> u64 {
@@ -93,11 +113,11 @@ mod tests {
         queue.on_told(NODES[0], 3);
 
         let (next, position) = queue.next_for(NODES[1], 15);
-        let before = queue.take_confirmed(&NODES, 3);
+        let before = queue.take_confirmed(&NODES, 3, |_| false);
         queue.on_told(NODES[1], position);
 
         assert_eq!((next, before), (vec!['a', 'b'], vec![]));
-        assert_eq!(queue.take_confirmed(&NODES, 3), ['a', 'b']);
+        assert_eq!(queue.take_confirmed(&NODES, 3, |_| false), ['a', 'b']);
         assert_eq!(NODES.map(|node| queue.is_behind(node)), [false, true]);
         assert_eq!(queue.size(), 10);
     }
@@ -108,6 +128,18 @@ mod tests {
         queue.push('a', 1);
         let end = queue.end();
         queue.push('b', 1);
-        assert_eq!(queue.take_confirmed(&[], end), ['a']);
+        assert_eq!(queue.take_confirmed(&[], end, |_| false), ['a']);
+    }
+
+    #[test]
+    fn entries_without_need_for_confirmation_leave_in_order() {
+        let mut queue = Unconfirmed::default();
+        "abcd".chars().for_each(|entry| queue.push(entry, 1));
+        queue.on_told(NODES[0], 1);
+
+        let taken = queue.take_confirmed(&NODES[..1], 4, |entry| *entry != 'c');
+
+        assert_eq!(taken, ['a', 'b']);
+        assert_eq!(Vec::from_iter(queue.lacked_by(&NODES)), [&'c', &'d']);
     }
 }

@@ -111,7 +111,8 @@ async fn unreachable_node_delays_neither_the_stop_nor_the_other_nodes() {
     sleep(Duration::from_secs(1)).await;
     assert_eq!(fixture.stopped_on(&nodes).await, [true, true, false]);
 
-    sleep(Duration::from_secs(60)).await;
+    sleep(Duration::from_secs(4)).await;
+    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
     assert_eq!(fixture.pending_rows().await, 1);
     let duty = report_of(fixture.cluster.engine(nodes[0]), "opt_outs");
     assert_eq!((duty.backlog, duty.failing_for.is_some()), (1, true));
@@ -121,12 +122,7 @@ async fn unreachable_node_delays_neither_the_stop_nor_the_other_nodes() {
             .1
             .starts_with(&format!("node {}:", nodes[2]))
     );
-    fixture
-        .cluster
-        .network
-        .heal(NodeId(nodes[0]), NodeId(nodes[2]));
-    sleep(Duration::from_secs(10)).await;
-    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+    sleep(Duration::from_secs(12)).await;
     assert_eq!(fixture.pending_rows().await, 0);
     let duty = report_of(fixture.cluster.engine(nodes[0]), "opt_outs");
     assert_eq!((duty.backlog, duty.failing_for), (0, None));
@@ -191,14 +187,18 @@ async fn stop_survives_an_owner_that_told_nobody() {
 
 #[tokio::test(start_paused = true)]
 async fn link_that_is_stored_while_a_stop_travels_still_carries_it() {
-    let fixture = Fixture::new().await;
-    let (cluster, nodes) = (&fixture.cluster, fixture.nodes);
-    fixture.link_while_a_stop_travels().await;
+    for heals in [true, false] {
+        let fixture = Fixture::new().await;
+        let (cluster, nodes) = (&fixture.cluster, fixture.nodes);
+        fixture.link_while_a_stop_travels().await;
 
-    cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[1]));
-    sleep(Duration::from_secs(10)).await;
+        if heals {
+            cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[1]));
+        }
+        sleep(Duration::from_secs(if heals { 10 } else { 20 })).await;
 
-    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+        assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,8 +13,10 @@ use zajil_actors::directory::Account;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::identity::Identity;
 use zajil_actors::metrics::AcceptedMetrics;
+use zajil_actors::runtime::barrier_log::BarrierLog;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_actors_records::latest_templates::LatestTemplates;
+use zajil_cluster::Ownership;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::order::StoredList;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
@@ -157,6 +159,7 @@ impl BatchFixture {
             instances: port,
             orders: Arc::new(WithoutLists),
             shard_router: ShardRouter::new(ClusterAccess::alone()),
+            barriers: BarrierLog::new(node.store.clone(), clock, Ownership::alone(), tasks),
             tracker: node.tracker.clone(),
             accepted: AcceptedMetrics::new(),
         };

@@ -34,7 +34,7 @@ use setup::Drafts;
 mod ledger;
 mod limit;
 mod requests;
-mod setup;
+pub(super) mod setup;
 mod stops;
 
 /// The contacts have the numbers from 0 on, and the strangers follow them. Contacts with an even

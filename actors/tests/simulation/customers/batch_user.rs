@@ -12,7 +12,7 @@ use zajil_model::id::{AccountId, Shard};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::batch::SimulatedBatch;
-use super::client::Client;
+use super::client::{Client, UNCONFIRMED_HOLDS_AFTER};
 use crate::rare::Rare;
 use crate::world::TICK;
 
@@ -158,7 +158,7 @@ impl SimulatedBatch {
             BatchCommand::Pause => notes.paused = true,
             BatchCommand::Resume => {
                 notes.paused = false;
-                if let Some((_, end)) = notes.pauses.last_mut() {
+                for (_, end) in &mut notes.pauses {
                     end.get_or_insert(now);
                 }
             }
@@ -306,10 +306,11 @@ impl Client {
             (BatchCommand::Start, Ok(_) | Err(BatchError::WrongState(_))) => {
                 notes.is_started = true
             }
-            (BatchCommand::Pause, Ok((BatchState::Paused, true)))
+            (BatchCommand::Pause, Ok((BatchState::Paused, is_confirmed)))
                 if last && notes.paused && notes.resuming == 0 && notes.resumed_at < began =>
             {
-                notes.pauses.push((self.now(), None));
+                let delay = UNCONFIRMED_HOLDS_AFTER * u32::from(!is_confirmed);
+                notes.pauses.push((self.now() + delay, None));
                 self.oracle.reached.note(Rare::BatchPaused);
             }
             _ => {}

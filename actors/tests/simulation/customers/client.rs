@@ -21,6 +21,10 @@ use crate::oracle::Oracle;
 use crate::process::Process;
 use crate::rare::Rare;
 
+/// Time from a response that lists missing nodes until the barrier holds on all of them. The
+/// guarantee is 10 seconds, which a slow clock lengthens.
+pub(super) const UNCONFIRMED_HOLDS_AFTER: Duration = Duration::from_millis(10_050);
+
 /// A client of one process.
 #[derive(Clone)]
 pub(super) struct Client {
@@ -180,7 +184,11 @@ impl Client {
                 self.history
                     .barrier(BarrierScope::Recipient(phone), self.now());
             }
-            Ok(_) => self.oracle.reached.note(Rare::BarrierNotConfirmed),
+            Ok(_) => {
+                self.oracle.reached.note(Rare::BarrierNotConfirmed);
+                let from = self.now() + UNCONFIRMED_HOLDS_AFTER;
+                self.history.barrier(BarrierScope::Recipient(phone), from);
+            }
             Err(_) => {}
         }
     }

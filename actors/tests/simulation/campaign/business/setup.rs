@@ -95,7 +95,7 @@ async fn set_limits(engine: &Engine, instances: &[Arc<Instance>]) {
     }
 }
 
-async fn add_webhook(engine: &Engine, account: AccountId) {
+pub(in crate::campaign) async fn add_webhook(engine: &Engine, account: AccountId) {
     let new = NewEndpoint {
         url: "http://receiver.test/".parse().expect("a URL"),
         format: WebhookFormat::Zajil,

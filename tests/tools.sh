@@ -100,6 +100,7 @@ missing_packages() {
       # time. CHROMIUM names another build of Chromium.
       [ -n "${CHROMIUM:-}" ] || missing_commands chromium-headless-shell=chromium-headless-shell
       ;;
+    bed) missing_commands python3=python3 ;;
     kubernetes) missing_modules yaml=python3-yaml ;;
     release)
       missing_commands buildah=buildah curl=curl dh=debhelper ip=iproute2 lintian=lintian \

@@ -21,7 +21,7 @@ group_full() {
 group_long() {
   prepare_all_groups
   group=lint lint_rust
-  run_groups quick sim cluster interop clients manual web console kubernetes release
+  run_groups quick sim cluster interop clients manual web console kubernetes bed release
 }
 
 # Builds all test programs. Meanwhile, installs all tools and checks the files that need no build.

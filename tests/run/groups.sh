@@ -129,6 +129,14 @@ group_kubernetes() {
     python3 -B tests/kubernetes/scenarios.py -k "${filter[0]:-test}"
 }
 
+# The FILTER is a list of faults. The bed needs the whole machine, so CI does not run it.
+group_bed() {
+  provide_tools bed cluster
+  [ ${#filter[@]} -gt 0 ] || step "tests of the report" python3 -B tests/bed/test_report.py
+  build_package zajil-tests --test=single
+  PROGRAM=$(program_under_test) step faults tests/bed/bed run "${filter[@]}"
+}
+
 # Checks what users build and what is shipped. No other group has these builds.
 group_release() {
   local feature

@@ -42,6 +42,7 @@ check_python_types() {
   local mypy=$target/python/bin/mypy
   "$mypy" --strict deploy/check_{dashboards,publish}.py deploy/notices.py docs/tools/*.py
   "$mypy" --strict tests/kubernetes/*.py
+  "$mypy" --strict tests/bed/*.py
   "$mypy" --strict --ignore-missing-imports model/src/zone/make_zones.py tests/bots/*.py
 }
 

@@ -1,0 +1,131 @@
+"""Plants each kind of error in a clean ledger, and expects the report to find it."""
+
+import contextlib
+import io
+import unittest
+from dataclasses import replace
+
+from fault import faults_of
+from figures import describe
+from ledger import (
+    Accepted,
+    Campaign,
+    Complete,
+    Control,
+    Entry,
+    Event,
+    Ledger,
+    Listed,
+    Mark,
+    Refused,
+    Request,
+    Sent,
+    Stop,
+    Unready,
+)
+from plan import LONG, NUMBERS, SINGLE
+from report import report
+from violations import LOST, OTHER, PAST_BARRIER, TWICE, find_violations
+
+CUT = "node_cut_from_nodes"
+END = 300
+
+
+def sent(at: float, person: str, tag: str) -> Sent:
+    return Sent(at, 1, NUMBERS[0], person, tag)
+
+
+def listed(message_id: int, person: str, status: str, campaign: int | None) -> Listed:
+    return Listed(END, message_id, person, status, campaign, "n0")
+
+
+RECOVERED = Mark(160, CUT, "recovered")
+SINGLE_SENT, SINGLE_LISTED = sent(111, "s", SINGLE), listed(1, "s", "delivered", None)
+FIRST_ROW, STOPPED_ROW = listed(2, "a", "delivered", 1), listed(3, "b", "suppressed", 1)
+LAST_ROW = listed(4, "c", "cancelled", 1)
+PAUSED_ROW, CANCELLED_ROW = listed(6, "p2", "cancelled", 2), listed(8, "c2", "cancelled", 3)
+PAUSE = Control(101, "pause", "paused", stored_at=106)
+SERVED = Request(140, "single", False, 1, 201, 0.1)
+LATE_EVENT = Event(141, "message.delivered", "1")
+
+CLEAN: list[Entry] = [
+    *(Mark(100, CUT, "begin"), Mark(100, CUT, "applied"), Mark(145, CUT, "healed"), RECOVERED),
+    *(Accepted(110, "s"), SINGLE_SENT, SINGLE_LISTED, LATE_EVENT),
+    *(Campaign(1, 1, LONG, 3), sent(90, "a", LONG), FIRST_ROW, STOPPED_ROW, LAST_ROW),
+    *(Stop(105, "b"), Event(120, "recipient.opted_out", "b")),
+    *(Campaign(2, 2, "paused", 2), PAUSE, sent(108, "p1", "paused")),
+    *(listed(5, "p1", "delivered", 2), PAUSED_ROW),
+    *(Campaign(3, 3, "cancelled", 2), Control(101, "cancel", "cancelled", stored_at=102)),
+    *(sent(99, "c1", "cancelled"), listed(7, "c1", "delivered", 3), CANCELLED_ROW),
+    *(Event(120, "message.delivered", subject) for subject in "234568"),
+    Event(121, "message.delivered", "7"),
+    *(Request(112, "single", False, 2, 503, 1), SERVED),
+    *(Unready(115, 3), Request(140, "receipt", True, 3, 503, 1)),
+    Complete(END),
+]
+
+
+def changed(without: Entry | None, *added: Entry) -> Ledger:
+    return Ledger([*(entry for entry in CLEAN if entry != without), *added])
+
+
+class ReportTest(unittest.TestCase):
+    def assert_finds(self, kind: str, without: Entry | None, *added: Entry) -> None:
+        ledger = changed(without, *added)
+        self.assertIn(kind, [violation.kind for violation in find_violations(ledger)])
+        with contextlib.redirect_stdout(io.StringIO()):
+            self.assertFalse(report(ledger))
+
+    def test_clean_ledger_passes(self) -> None:
+        self.assertEqual(find_violations(changed(None)), [])
+        with contextlib.redirect_stdout(io.StringIO()):
+            self.assertTrue(report(changed(None)))
+
+    def test_lost_messages_are_found(self) -> None:
+        self.assert_finds(LOST, SINGLE_SENT)
+        self.assert_finds(LOST, SINGLE_LISTED)
+        self.assert_finds(LOST, LAST_ROW)
+        self.assert_finds(LOST, LAST_ROW, replace(LAST_ROW, status="pending"))
+        self.assert_finds(LOST, LAST_ROW, replace(LAST_ROW, status="suppressed"))
+        self.assert_finds(LOST, LAST_ROW, replace(LAST_ROW, person="0"))
+        self.assert_finds(LOST, LATE_EVENT)
+        self.assert_finds(LOST, Complete(END))
+
+    def test_repeated_messages_are_found(self) -> None:
+        self.assert_finds(TWICE, None, replace(SINGLE_SENT, at=130))
+        self.assert_finds(TWICE, None, replace(SINGLE_LISTED, id=9))
+        self.assert_finds(TWICE, None, replace(LAST_ROW, id=9))
+
+    def test_messages_past_each_barrier_are_found(self) -> None:
+        self.assert_finds(PAST_BARRIER, None, sent(117.1, "b", LONG))
+        self.assert_finds(PAST_BARRIER, None, sent(118.1, "p2", "paused"))
+        self.assert_finds(PAST_BARRIER, None, sent(114.1, "c2", "cancelled"))
+
+    def test_message_within_the_limit_passes(self) -> None:
+        delivered = replace(STOPPED_ROW, status="delivered")
+        self.assertEqual(find_violations(changed(STOPPED_ROW, delivered, sent(116, "b", LONG))), [])
+
+    def test_lack_of_progress_is_found(self) -> None:
+        self.assert_finds(OTHER, RECOVERED)
+        self.assert_finds(OTHER, SERVED, replace(SERVED, status=503))
+        self.assert_finds(OTHER, SERVED, replace(SERVED, took=6))
+        self.assert_finds(OTHER, LATE_EVENT, replace(LATE_EVENT, at=146))
+        self.assert_finds(OTHER, None, Refused(120, "/batches", ""))
+
+    def test_fault_without_a_pause_proves_nothing(self) -> None:
+        self.assert_finds(OTHER, PAUSE)
+
+    def test_exceeded_cap_is_found(self) -> None:
+        self.assert_finds(OTHER, None, *(sent(120, "a", f"short{n}") for n in range(3)))
+
+    def test_figures_count_from_the_fault(self) -> None:
+        ledger = changed(None)
+        figures = "\n".join(describe(faults_of(ledger)[0], ledger))
+        self.assertIn("after 5.0 s: 1 messages were sent past it, the last after 7.0 s", figures)
+        self.assertIn("requests: the remaining nodes take all after 12.0 s; 1 of 2 failed", figures)
+        self.assertIn("callbacks: the remaining nodes take all after 0.0 s; 1 of 1 failed", figures)
+        self.assertIn("webhooks: the longest gap, 20.0 s, ends after 20.0 s", figures)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -176,6 +176,8 @@ pub(crate) struct RouteAccess {
     /// Whether the route accepts messages for sending. Under overload, the engine may refuse
     /// requests to such a route.
     pub(crate) accepts: bool,
+    /// Whether the route is a pause, a cancel or an opt-out.
+    pub(crate) stops: bool,
     pub(crate) is_audited: bool,
     /// Whether a route has this path and method.
     pub(crate) is_declared: bool,
@@ -240,7 +242,13 @@ async fn authenticate_key(
         }
         Err(error) => return reject(state, address, error.into()),
     };
-    let quota = match state.engine.key_quotas().take(&key).await {
+    let quotas = state.engine.key_quotas();
+    let taking = if access.stops {
+        quotas.take_to_stop(&key)
+    } else {
+        quotas.take(&key)
+    };
+    let quota = match taking.await {
         Ok(quota) => quota,
         Err(error) => return ApiError::from(error).into_response(),
     };

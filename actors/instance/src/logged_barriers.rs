@@ -1,4 +1,7 @@
 //! Applies the pauses, deletions and cancels that this node finds in the barrier logs.
+//!
+//! Nothing here waits for the reply of an actor. Its mailbox keeps the order, and one stuck actor
+//! must not stop the whole node.
 
 use tokio::sync::oneshot;
 use zajil_actors_records::batch_parts::PartState;
@@ -25,7 +28,7 @@ impl Instances {
         }
         let directory = &self.context.directory;
         if let Some(deleted) = directory.deleted_instance(account, id).await? {
-            self.apply_stored(&deleted).await?;
+            self.pass_stored(&deleted).await?;
             let instances = self.clone();
             self.node.duties.spawn(async move {
                 if let Err(error) = RemoveInstance(deleted).execute(&instances).await {
@@ -33,7 +36,7 @@ impl Instances {
                 }
             });
         } else if let Some(instance) = directory.instance_of(account, id).await? {
-            self.apply_stored(&instance).await?;
+            self.pass_stored(&instance).await?;
         }
         Ok(())
     }
@@ -44,8 +47,7 @@ impl Instances {
         let Some(handle) = self.registry.running(instance) else {
             return;
         };
-        // The mailbox keeps the order, so waiting for the reply would gain nothing, and one stuck
-        // actor would stop the whole node. The batch repeats a cancel until it is stored.
+        // The batch repeats a cancel until it is stored.
         let (reply, _) = oneshot::channel();
         handle.send(InstanceMsg::Part(batch, Box::new(state), reply));
     }

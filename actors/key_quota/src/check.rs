@@ -7,7 +7,9 @@ use tokio::sync::oneshot;
 use zajil_actors_records::directory::ApiKey;
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_cluster::ShardLocation;
+use zajil_model::barrier::log::LINK_PATIENCE;
 use zajil_model::id::KeyId;
+use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
 use super::actor::QuotaMsg;
@@ -83,6 +85,25 @@ impl KeyQuotas {
     #[boxed]
     pub async fn take(&self, key: &ApiKey) -> Result<Quota, QuotaError> {
         self.check(key, true).await
+    }
+
+    /// Like [`Self::take`], for a request that stops sending. If the node that counts the key is
+    /// silent, the request passes without being counted: all other nodes would send on meanwhile.
+    #[boxed]
+    pub async fn take_to_stop(&self, key: &ApiKey) -> Result<Quota, QuotaError> {
+        if self.0.shard_router.ownership().owns(key.id.shard()) {
+            return self.take(key).await;
+        }
+        let taken = tokio::time::timeout(LINK_PATIENCE, self.take(key)).await;
+        taken.unwrap_or_else(|_| {
+            Ok(Quota {
+                allowed: true,
+                limit: key.rate_limit,
+                remaining: 0,
+                reset: Timestamp::from_seconds(self.0.clock.now().as_seconds()),
+                retry_at: None,
+            })
+        })
     }
 
     /// Returns the quota that a request would get, without counting a request.

@@ -176,7 +176,10 @@ async fn quota_names_its_absent_node_and_awaits_a_takeover() {
     let owner = cluster.owner_of(key.id.shard());
     let quotas = cluster.engine(3 - owner).key_quotas().clone();
 
+    assert_eq!(quotas.take_to_stop(&key).await.unwrap().remaining, 99);
     cluster.network.cut(NodeId(3 - owner), NodeId(owner));
+    let uncounted = quotas.take_to_stop(&key).await.unwrap();
+    assert_eq!((uncounted.allowed, uncounted.remaining), (true, 0));
     assert_eq!(
         quotas.take(&key).await.unwrap_err(),
         QuotaError::Absent(owner)

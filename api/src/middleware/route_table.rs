@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use http::Method;
 use zajil_contract::route::{Audit, RouteClass, RouteInfo};
+use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
 
 use crate::auth::{AuthScheme, RouteAccess};
@@ -78,6 +79,7 @@ impl PathPolicy {
             scheme: self.scheme,
             is_declared: route.is_some(),
             accepts: class == RouteClass::AcceptsMessages,
+            stops: route.is_some_and(|route| stops_sending(&route.audit)),
             is_audited: route.is_some_and(|route| matches!(route.audit, Audit::Action(_))),
             role: route
                 .and_then(|route| route.access.role())
@@ -85,4 +87,12 @@ impl PathPolicy {
         };
         (access, class)
     }
+}
+
+const fn stops_sending(audit: &Audit) -> bool {
+    use AuditAction::{BatchCancelled, BatchPaused, InstancePaused, SuppressionCreated};
+    matches!(
+        audit,
+        Audit::Action(BatchPaused | BatchCancelled | InstancePaused | SuppressionCreated)
+    )
 }

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use tokio::sync::oneshot;
+use tokio::time::timeout;
 use zajil_actors_records::directory::DirectoryError;
-use zajil_actors_runtime::shard_router::owner_request;
+use zajil_actors_runtime::shard_router::{CONFIRM_TIMEOUT, owner_request};
 use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::instance::Instance;
 use zajil_tasks::boxed;
 
+use crate::Instances;
 use crate::actor::InstanceMsg;
-use crate::{Instances, call_actor};
 
 owner_request!(
     pub struct ApplyInstance(pub Arc<Instance>);
@@ -18,11 +20,17 @@ owner_request!(
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let changed = self.0;
-        let applied = instances.apply_stored(&changed).await;
-        Ok(applied.unwrap_or_else(|error| {
-            tracing::warn!(instance = %changed.id, %error, "cannot apply a change yet");
-            Barrier::of_instance(false, &changed.name)
-        }))
+        let is_applied = match instances.pass_stored(&changed).await {
+            // If the actor ends without a reply, the next one reads the settings.
+            Ok(Some(reply)) => timeout(CONFIRM_TIMEOUT, reply).await.is_ok(),
+            Ok(None) => true,
+            Err(error) => {
+                tracing::warn!(instance = %changed.id, %error, "cannot apply a change yet");
+                false
+            }
+        };
+        let is_confirmed = is_applied && instances.node.may_answer(changed.id.shard());
+        Ok(Barrier::of_instance(is_confirmed, &changed.name))
     }
 );
 
@@ -39,28 +47,21 @@ impl Instances {
         self.enforce(&instance, Box::pin(asked)).await
     }
 
-    /// Reads the settings of a changed instance from the store, and applies them on this node.
-    pub(crate) async fn apply_stored(&self, changed: &Instance) -> Result<Barrier, DirectoryError> {
+    /// Reads the settings of a changed instance from the store, and passes them to its actor on this
+    /// node. Returns the reply of that actor. An instance without an actor needs no notification,
+    /// because its next actor reads the stored settings.
+    pub(crate) async fn pass_stored(
+        &self,
+        changed: &Instance,
+    ) -> Result<Option<oneshot::Receiver<()>>, DirectoryError> {
         let _in_turn = self.context.directory.lock_instance(changed.id).await;
         let instance = self.context.directory.reload_instance(changed).await?;
-        Ok(self.apply_now(instance).await)
-    }
-
-    /// Applies settings on this node. An instance without an actor needs no notification, because
-    /// its next actor reads the stored settings.
-    async fn apply_now(&self, instance: Arc<Instance>) -> Barrier {
-        let running = self.registry.running(instance.id);
-        let Some(handle) = running.filter(|handle| handle.actor().is_some()) else {
-            let session = self.known_status(&instance).session;
-            self.context.totals.on_changed(&instance, session);
-            return Barrier::of_instance(self.node.may_answer(instance.id.shard()), &instance.name);
-        };
-        let applied = call_actor(&handle, |reply| InstanceMsg::Apply(instance.clone(), reply))
-            .await
-            .is_some();
-        Barrier::of_instance(
-            applied && self.node.may_answer(instance.id.shard()),
-            &instance.name,
-        )
+        let (running, (reply, applied)) = (self.registry.running(instance.id), oneshot::channel());
+        if running.is_some_and(|handle| handle.send(InstanceMsg::Apply(instance.clone(), reply))) {
+            return Ok(Some(applied));
+        }
+        let session = self.known_status(&instance).session;
+        self.context.totals.on_changed(&instance, session);
+        Ok(None)
     }
 }

@@ -176,11 +176,13 @@ impl OptOuts {
                 job.succeeded();
             }
             let mut state = self.announcer.state.lock();
-            if state.queue.size() == 0 {
-                state.is_confirming = false;
+            if state.queue.size() < MAX_UNCONFIRMED / 2 {
                 for shard in std::mem::take(&mut state.overflowed) {
                     duties::resume(self, shard);
                 }
+            }
+            if state.queue.size() == 0 {
+                state.is_confirming = false;
                 return;
             }
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 use zajil_cluster::{Cluster, Ownership};
-pub use zajil_cluster::{ClusterStatus, PeerStatus, Problem, ShardsStatus};
+pub use zajil_cluster::{ClusterStatus, CutStatus, PeerStatus, Problem, ShardsStatus};
 use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 pub use zajil_storage::{

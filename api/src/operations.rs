@@ -156,6 +156,12 @@ async fn callbackz(call: &OpsCall<Callbackz>) -> Answer<Nothing> {
     if call.engine.cluster().is_none() && !call.engine.ownership().is_alone() {
         return Err(problem::node_starting().into());
     }
+    // A node that has stepped aside cannot pass callbacks on to the owners. Without a lease, it
+    // cannot know whether the other nodes still run, so it takes callbacks for the sake of STOPs.
+    let (ownership, now) = (call.engine.ownership(), call.engine.clock().mono());
+    if ownership.has_stepped_aside(ownership.node()) && ownership.may_send(now) {
+        return Err(problem::node_cut_off().into());
+    }
     Ok(())
 }
 

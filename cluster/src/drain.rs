@@ -44,8 +44,7 @@ pub(crate) async fn hand_over_all(shared: &ClusterState, deadline: Duration) -> 
     let before = ownership.held_shards();
     shared.leaving.store(true, Ordering::Release);
     shared.ports.membership.publish(PeerUpdate::Draining(true));
-    shared.renew.notify_one();
-    shared.scan_now.notify_one();
+    shared.on_state_changed();
     tokio::select! {
         biased;
         () = wait_drained(shared) => {}

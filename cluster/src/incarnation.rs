@@ -15,6 +15,7 @@ use crate::lease::{
     ClusterError, RenewalEnd, join, on_its_own_thread, release_lease, renew_until_lost,
 };
 use crate::lease_monitor;
+use crate::reach;
 use crate::reconcile::{self, ActiveIncarnation, ShardOffer, drop_all};
 use crate::state::ClusterState;
 
@@ -73,11 +74,13 @@ async fn run_incarnation(
         drop_all(shared).await;
         end
     };
-    let (end, (), ()) = tokio::join!(
+    let (end, (), (), ()) = tokio::join!(
         lease,
         lease_monitor::watch(shared, &incarnation.ended),
+        reach::probe::run(shared, &incarnation.ended),
         prepare_and_reconcile(shared, &incarnation, offers),
     );
+    reach::forget(shared);
     let last = shared.holder.send_replace(None);
     if let (RenewalEnd::Left, Some(last)) = (end, last) {
         release_lease(shared, &last).await;

@@ -2,7 +2,9 @@
 //! lease.
 //!
 //! Every node watches all others. If several declare the same peer dead, compare-and-set lets only
-//! the first one succeed. Gossip only decides [how often](peer) a row is read.
+//! the first one succeed. Gossip only decides [how often](peer) a row is read. The
+//! list of members contains the reports about the links, so each read of it leads to a
+//! [verdict](crate::reach).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,10 +17,13 @@ use tokio_util::sync::CancellationToken;
 use zajil_model::lease::{
     LeaseRow, NodeId, NodeState, RENEWAL_TIMEOUT, expired_peers, is_primary_monitor,
 };
+use zajil_model::placement::reach::probes::PROBE_INTERVAL;
+use zajil_model::placement::reach::{LiveNode, LiveNodes};
 use zajil_model::time::Mono;
 
 use crate::membership::MembershipView;
-use crate::ownership_store::CasResult;
+use crate::ownership_store::{CasResult, Member};
+use crate::reach;
 use crate::state::ClusterState;
 use peer::{MonitoredPeer, READ_INTERVAL, READ_SUSPECT_INTERVAL};
 
@@ -73,39 +78,75 @@ impl<'a> PeerLeaseMonitor<'a> {
     /// Runs one round and returns the time to wait before the next.
     async fn run_once(&mut self) -> Duration {
         let view = self.shared.ports.membership.peers();
-        self.discover_peers(&view).await;
+        let members = self.discover_peers(&view).await;
         self.on_gossip(&view);
         self.read_due().await;
         self.publish();
         self.expire_peers().await;
+        if let Some(members) = members {
+            self.judge_reach(members);
+        }
         self.wait()
     }
 
-    /// Reads the list of members every five seconds, and each second while gossip names an unknown
+    /// Reads the list of members if that is due, and each second while gossip names an unknown
     /// node.
-    async fn discover_peers(&mut self, view: &MembershipView) {
+    async fn discover_peers(&mut self, view: &MembershipView) -> Option<Vec<Member>> {
         let now = self.shared.mono();
         let is_new = view.iter().any(|peer| !self.peers.contains_key(&peer.node));
         let every = if is_new {
             READ_SUSPECT_INTERVAL
         } else {
-            READ_INTERVAL
+            self.members_interval()
         };
         if self
             .members_read
             .is_some_and(|read| now.since(read) < every)
         {
+            return None;
+        }
+        let read = self.shared.ports.ownership_store.members();
+        let members = timeout(RENEWAL_TIMEOUT, read).await.ok()?.ok()?;
+        let me = self.shared.me();
+        for member in members.iter().filter(|member| member.node != me) {
+            self.peers.entry(member.node).or_default();
+        }
+        self.members_read = Some(now);
+        Some(members)
+    }
+
+    fn members_interval(&self) -> Duration {
+        if self.shared.reach.lock().has_trouble() {
+            PROBE_INTERVAL
+        } else {
+            READ_INTERVAL
+        }
+    }
+
+    /// Passes on the reports that were just read. A node without a valid lease judges nothing,
+    /// because what it knows about the leases of the others may be outdated.
+    fn judge_reach(&self, members: Vec<Member>) {
+        let (shared, now) = (self.shared, self.shared.mono());
+        let Some(holder) = shared.holder.borrow().filter(|_| shared.is_active()) else {
             return;
-        }
-        if let Ok(Ok(members)) =
-            timeout(RENEWAL_TIMEOUT, self.shared.ports.ownership_store.members()).await
-        {
-            let me = self.shared.me();
-            for member in members.iter().filter(|member| member.node != me) {
-                self.peers.entry(member.node).or_default();
-            }
-            self.members_read = Some(now);
-        }
+        };
+        let live_node = |member: &Member| {
+            let (row, is_renewing) = match self.peers.get(&member.node) {
+                Some(peer) => (peer.row?, peer.is_renewing(now)),
+                // Every member but this node is a peer.
+                None => (*holder.row(), true),
+            };
+            let node = LiveNode {
+                incarnation: row.incarnation,
+                is_renewing,
+                reach: member.reach.clone(),
+            };
+            (row.state != NodeState::Dead).then_some((member.node, node))
+        };
+        let nodes: LiveNodes = members.iter().filter_map(live_node).collect();
+        let members = members.into_iter().map(|member| (member.node, member));
+        let read_at = self.members_read.unwrap_or(now);
+        reach::judge(shared, members.collect(), &nodes, read_at);
     }
 
     fn on_gossip(&mut self, view: &MembershipView) {
@@ -240,7 +281,9 @@ impl<'a> PeerLeaseMonitor<'a> {
         let now = self.shared.mono();
         let members = self
             .members_read
-            .map_or(now + READ_SUSPECT_INTERVAL, |read| read + READ_INTERVAL);
+            .map_or(now + READ_SUSPECT_INTERVAL, |read| {
+                read + self.members_interval()
+            });
         let checks = self.peers.values().flat_map(|peer| {
             let due = peer.monitor.next_check_at().filter(|due| *due > now);
             let suspect_at = peer.silent_at().filter(|suspect_at| *suspect_at > now);

@@ -254,6 +254,19 @@ impl LinkError {
         }
     }
 
+    /// Whether there is no working connection to the node. A node that is only slow keeps its
+    /// connections alive, and must not be taken for cut off: its work would overload the others.
+    pub const fn is_disconnected(&self) -> bool {
+        matches!(
+            self,
+            Self::Unreachable { .. }
+                | Self::HandshakeFailed { .. }
+                | Self::DeadlineExceeded {
+                    outcome: RequestOutcome::NotExecuted
+                }
+        )
+    }
+
     /// Name in metrics.
     pub const fn label(&self) -> &'static str {
         match self {

@@ -53,6 +53,8 @@ struct SharedOwnership {
     send_until: AtomicU64,
     shards: RwLock<Box<[ShardEntry]>>,
     nodes: RwLock<BTreeSet<NodeId>>,
+    /// The nodes that have stepped aside.
+    aside: RwLock<BTreeSet<NodeId>>,
     changes: ChangeNotifier,
     /// Notified when a caller could not reach the owner that is recorded here.
     unreachable: Notify,
@@ -148,6 +150,7 @@ impl Ownership {
             send_until: AtomicU64::new(0),
             shards: RwLock::new(vec![unowned; usize::from(SHARDS)].into()),
             nodes: RwLock::default(),
+            aside: RwLock::default(),
             changes: ChangeNotifier::default(),
             unreachable: Notify::new(),
         })))
@@ -268,6 +271,13 @@ impl Ownership {
         }
     }
 
+    /// Whether a node has given up its groups, because it is cut off from the nodes that stay. For
+    /// another node, the answer may be a few seconds old, so it must not replace a barrier.
+    pub fn has_stepped_aside(&self, node: NodeId) -> bool {
+        self.cluster()
+            .is_some_and(|shared| shared.aside.read().contains(&node))
+    }
+
     /// Records the owner that another node named. This is only a hint. It is ignored if this node
     /// holds the shard, or if it already knows the owner under this epoch or a higher one.
     pub fn on_redirect(&self, shard: Shard, owner: Option<NodeId>, epoch: Epoch) {
@@ -294,6 +304,12 @@ impl Ownership {
     pub(crate) fn set_nodes(&self, nodes: BTreeSet<NodeId>) {
         if let Some(shared) = self.cluster() {
             *shared.nodes.write() = nodes;
+        }
+    }
+
+    pub(crate) fn set_aside(&self, nodes: BTreeSet<NodeId>) {
+        if let Some(shared) = self.cluster() {
+            *shared.aside.write() = nodes;
         }
     }
 

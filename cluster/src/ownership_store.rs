@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_model::placement::reach::Reach;
 use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
@@ -37,7 +38,7 @@ pub trait OwnershipStore: Send + Sync + fmt::Debug {
     /// The store did not respond.
     async fn members(&self) -> Result<Vec<Member>, OwnershipStoreError>;
 
-    /// Adds a node, or updates its addresses.
+    /// Adds a node, or updates its row.
     ///
     /// # Errors
     /// The store did not confirm that the node was written.
@@ -111,11 +112,15 @@ impl OwnershipStoreError {
     }
 }
 
-/// Addresses of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// Addresses of a node, and its report about its links.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
     pub node: NodeId,
     pub link: SocketAddr,
     /// Address of the API. `None` if it is not published to other nodes.
     pub api: Option<SocketAddr>,
+    /// `None` for a node of version 0.6. The report is not part of the lease row, because that
+    /// version could not declare a node dead whose lease row has a field that it does not know.
+    #[serde(default)]
+    pub reach: Option<Reach>,
 }

@@ -207,6 +207,13 @@ impl<'a> Reconciler<'a> {
                 let task = hand_over::hand_over(shared, incarnation, group, self.rows[&group], to);
                 Box::pin(async move { TaskResult::HandedOver(group, task.await) })
             }
+            ShardStep::Release => {
+                let task = hand_over::release(shared, incarnation, group, self.rows[&group], None);
+                Box::pin(async move {
+                    task.await;
+                    TaskResult::Dropped(group)
+                })
+            }
             ShardStep::Drop => Box::pin(async move {
                 revoke::drop_group(shared, group).await;
                 TaskResult::Dropped(group)
@@ -276,7 +283,7 @@ impl<'a> Reconciler<'a> {
     /// Acquires a group that another node released to this one.
     fn on_offer(&mut self, offer: ShardOffer) {
         let group = offer.group;
-        if self.shared.is_leaving() || self.shared.is_preparing() {
+        if self.shared.is_leaving() || self.shared.is_preparing() || self.shared.is_aside() {
             return offer.reply_whether_held(self.shared);
         }
         if self.tasks.is_busy(group) {
@@ -343,7 +350,7 @@ impl<'a> Reconciler<'a> {
         let silent = self.unresponsive_nodes(&nodes);
         let view = ClusterView {
             me: self.incarnation.me,
-            leaving: shared.is_leaving(),
+            leaving: shared.is_leaving() || shared.is_aside(),
             may_merge: self.may_merge,
             rows: &self.rows,
             nodes: &nodes,
@@ -386,15 +393,18 @@ impl<'a> Reconciler<'a> {
         nodes
     }
 
-    /// Returns the nodes that must not receive shards.
+    /// Returns the nodes to which this node offers no shards. If it has stepped aside, these are
+    /// all nodes: the nodes that stay divide its shards among themselves.
     fn unresponsive_nodes(&mut self, nodes: &BTreeMap<NodeId, LeaseRow>) -> BTreeSet<NodeId> {
         let now = self.shared.mono();
         let mut silent = self.gossip.unresponsive.evaluate(&self.rows, nodes, now);
         let view = self.shared.ports.membership.peers();
         let me = self.incarnation.me.node;
+        let (is_aside, reach) = (self.shared.is_aside(), self.shared.reach.lock());
         let is_unfit = |node: &NodeId| {
             let peer = view.get(*node);
-            *node != me && peer.is_none_or(|peer| earlier::is_too_old(&peer.version))
+            let is_unusable = peer.is_none_or(|peer| earlier::is_too_old(&peer.version));
+            *node != me && (is_unusable || is_aside || reach.is_unfit(*node))
         };
         silent.extend(nodes.keys().copied().filter(is_unfit));
         silent

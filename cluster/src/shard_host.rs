@@ -1,6 +1,7 @@
 //! Interface for opening, closing and handing over shards. The `actors` crate implements it.
 
 use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
 use zajil_model::id::Epoch;
@@ -8,6 +9,8 @@ use zajil_model::lease::NodeId;
 use zajil_model::lease::shard::ShardOwner;
 use zajil_model::shard_group::ShardGroup;
 use zajil_tasks::boxed;
+
+use crate::link::LinkError;
 
 /// Opens and closes groups on this node. For each group, at most one of `open`, `stop_sending`
 /// and `close` runs at a time.
@@ -70,6 +73,12 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
     /// owner calls [`Cluster::accept_group`](crate::Cluster::accept_group). Returns the epoch under
     /// which the next owner opened the group, or `None` if it did not confirm that.
     async fn offer(&self, next: NodeId, group: ShardGroup, handover: Handover) -> Option<Epoch>;
+
+    /// Sends a request without any effect to another node, to find out whether the link works.
+    ///
+    /// # Errors
+    /// The error of the call.
+    async fn probe(&self, node: NodeId, timeout: Duration) -> Result<(), LinkError>;
 }
 
 /// Result of closing a group.

@@ -9,12 +9,15 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 use zajil_model::lease::holder::LeaseHolder;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_model::placement::reach::{Reach, Role};
 use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::Mono;
 
 use crate::cluster::{ClusterPorts, Config};
 use crate::lease::ClusterError;
 use crate::metrics::OwnershipMetrics;
+use crate::ownership_store::Member;
+use crate::reach::ReachView;
 use crate::status::Problem;
 
 /// Number of recent problems to store for the status: enough to see how they began.
@@ -40,6 +43,10 @@ pub(crate) struct ClusterState {
     pub(crate) scan_now: Notify,
     /// Requests an immediate renewal, because the state in the lease row has changed.
     pub(crate) renew: Notify,
+    /// Requests an immediate write of the member row, because the report in it has changed.
+    pub(crate) publish_reach: Notify,
+    /// Written by the probes and by the lease monitor.
+    pub(crate) reach: Mutex<ReachView>,
     /// The node is draining.
     pub(crate) leaving: AtomicBool,
     /// The difference between the clocks of this node and of the store is too large to acquire
@@ -66,6 +73,8 @@ impl ClusterState {
             busy: AtomicUsize::new(0),
             scan_now: Notify::new(),
             renew: Notify::new(),
+            publish_reach: Notify::new(),
+            reach: Mutex::default(),
             leaving: AtomicBool::new(false),
             clock_off: AtomicBool::new(false),
             preparing: AtomicBool::new(false),
@@ -99,19 +108,55 @@ impl ClusterState {
 
     pub(crate) fn set_preparing(&self, is_preparing: bool) {
         if self.preparing.swap(is_preparing, Ordering::AcqRel) != is_preparing {
-            self.renew.notify_one();
-            self.scan_now.notify_one();
+            self.on_state_changed();
         }
+    }
+
+    /// Whether this node has stepped aside, because it is cut off from the nodes that stay.
+    pub(crate) fn is_aside(&self) -> bool {
+        self.ports.ownership.has_stepped_aside(self.me())
+    }
+
+    /// Publishes a change of [`Self::state`], and lets the reconciler act on it.
+    pub(crate) fn on_state_changed(&self) {
+        self.renew.notify_one();
+        self.publish_reach.notify_one();
+        self.scan_now.notify_one();
     }
 
     /// State for the lease row of this node. A node that may not acquire shards appears as
     /// draining, so that no other node hands shards over to it.
     pub(crate) fn state(&self) -> NodeState {
-        if self.is_leaving() || self.is_preparing() || self.clock_off.load(Ordering::Acquire) {
+        if self.is_unable() || self.is_aside() {
             NodeState::Draining
         } else {
             NodeState::Alive
         }
+    }
+
+    /// Returns what the member row of this node should contain.
+    pub(crate) fn member(&self) -> Member {
+        let role = if self.is_unable() {
+            Role::Unable
+        } else if self.is_aside() {
+            Role::Aside
+        } else if self.ports.ownership.held_shards() > 0 {
+            Role::Owner
+        } else {
+            Role::Spare
+        };
+        let unreached = self.reach.lock().unreached.clone();
+        Member {
+            node: self.config.node,
+            link: self.config.link,
+            api: self.config.api,
+            reach: Some(Reach { role, unreached }),
+        }
+    }
+
+    /// Whether this node may not acquire shards, even if all its links work.
+    fn is_unable(&self) -> bool {
+        self.is_leaving() || self.is_preparing() || self.clock_off.load(Ordering::Acquire)
     }
 
     pub(crate) fn groups(&self) -> Vec<ShardGroup> {

@@ -10,6 +10,7 @@ use zajil_model::lease::{Incarnation, Lease, LeaseRow, LeaseState, NodeId};
 use zajil_model::time::Timestamp;
 
 use crate::ownership::ShardLocation;
+use crate::reach::CutStatus;
 use crate::state::ClusterState;
 
 #[derive(Clone, Debug, Serialize)]
@@ -24,6 +25,10 @@ pub struct ClusterStatus {
     /// Time since the last successful renewal was requested.
     pub lease_age_ms: Option<u64>,
     pub draining: bool,
+    /// Whether the node has stepped aside, because it is cut off from the nodes that stay.
+    pub cut_off: bool,
+    /// The links that do not work, in the whole cluster.
+    pub cuts: Vec<CutStatus>,
     /// Reasons why the node is not ready, as sentences. Empty if it is ready.
     pub not_ready: Vec<String>,
     pub peers: Vec<PeerStatus>,
@@ -38,6 +43,8 @@ pub struct PeerStatus {
     pub node: NodeId,
     /// Whether gossip reports the node as alive.
     pub heard: bool,
+    /// Whether the node has stepped aside.
+    pub cut_off: bool,
     /// Last known lease row.
     pub lease: Option<LeaseRow>,
     /// Address of its link, from gossip.
@@ -80,6 +87,7 @@ impl ClusterStatus {
         let lease = holder.as_ref().map(LeaseHolder::lease);
         let lease_state = lease.map_or(LeaseState::Fenced, |lease| lease.state(now));
         let shards = shards(shared);
+        let cuts = shared.reach.lock().cuts.clone();
         Self {
             node: shared.me(),
             link: shared.config.link,
@@ -89,6 +97,8 @@ impl ClusterStatus {
                 .and_then(Lease::asked_at)
                 .map(|at| u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX)),
             draining: shared.is_leaving(),
+            cut_off: shared.is_aside(),
+            cuts,
             not_ready: not_ready(shared, holder.is_some(), lease_state),
             peers: peers(shared, &shards),
             shards,
@@ -109,6 +119,7 @@ fn not_ready(shared: &ClusterState, joined: bool, lease_state: LeaseState) -> Ve
     if shared.clock_off.load(Ordering::Acquire) {
         why.push("the clock differs from the database clock by more than 5 minutes".to_owned());
     }
+    why.extend(shared.reach.lock().why_aside(shared.mono()));
     if shared.is_leaving() {
         why.push("the node is draining: it hands its shards over to other nodes".to_owned());
     }
@@ -148,6 +159,7 @@ fn peers(shared: &ClusterState, shards: &ShardsStatus) -> Vec<PeerStatus> {
         PeerStatus {
             node,
             heard: peer.is_some(),
+            cut_off: shared.ports.ownership.has_stepped_aside(node),
             lease: rows.get(&node).copied(),
             link: peer.map(|peer| peer.link),
             version: peer.map(|peer| peer.version.clone()),

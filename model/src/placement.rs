@@ -13,6 +13,7 @@ use crate::shard_group::ShardGroup;
 
 pub mod merge;
 pub mod plan;
+pub mod reach;
 pub mod unresponsive;
 
 /// A twentieth of the groups may move between live owners at the same time. While a group moves, no

@@ -111,6 +111,7 @@ requests! {
     batch::group_deletion::ReleaseGroup,
     batch::order::request::PlaceOrder,
     batch::order::wait::AwaitOrder,
+    engine::shards::probe::Probe,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

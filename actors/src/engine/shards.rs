@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use zajil_cluster::link::LinkError;
 use zajil_cluster::{ClosedShard, Handover, ShardError, ShardHost, ShardLocation};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
@@ -17,8 +18,10 @@ use crate::runtime::duties::{self, Duty as _};
 use crate::runtime::shard_router::encode;
 use crate::runtime::shard_router::ownership_store::own_lease;
 use accept_shard::AcceptShard;
+use probe::Probe;
 
 pub(crate) mod accept_shard;
+pub(crate) mod probe;
 
 /// Time limit for the next owner to report that it opened a group. A stopping node offers all its
 /// groups at once, and the database may be slow.
@@ -193,6 +196,11 @@ impl ShardHost for EngineShards {
             .shard_router
             .call_node(next, &request, OFFER_TIMEOUT);
         acquired.await.ok().flatten()
+    }
+
+    async fn probe(&self, node: NodeId, timeout: Duration) -> Result<(), LinkError> {
+        let router = &self.0.0.node.shard_router;
+        router.send(node, &Probe {}, timeout).await.map(drop)
     }
 }
 

@@ -1,9 +1,9 @@
 //! Response of `/cluster`: nodes, shards and problems, as this node knows them.
 
 use serde_json::json;
-use zajil_actors::engine::{ClusterStatus, Engine, PeerStatus};
+use zajil_actors::engine::{ClusterStatus, CutStatus, Engine, PeerStatus};
 use zajil_contract::cluster::ClusterTrouble;
-use zajil_contract::operations::{ClusterReport, NodeName, NodeReport};
+use zajil_contract::operations::{ClusterReport, CutReport, NodeName, NodeReport};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::{NodeState, StoreKind};
 use zajil_model::id::SHARDS;
@@ -41,6 +41,7 @@ fn single_node(running: u64, is_draining: bool) -> ClusterReport {
         moving: None,
         nobody: None,
         held_back: None,
+        cuts: None,
         not_ready: None,
         troubles: None,
         status: None,
@@ -72,9 +73,18 @@ fn multi_node(status: &ClusterStatus, running: u64, is_draining: bool) -> Cluste
         moving: Some(status.shards.moving.into()),
         nobody: Some(status.shards.nobody.into()),
         held_back: Some(status.shards.held_back as u64),
+        cuts: Some(status.cuts.iter().map(cut).collect()),
         not_ready: Some(status.not_ready.clone()),
         troubles: Some(troubles.collect()),
         status: Some(json!(status)),
+    }
+}
+
+const fn cut(cut: &CutStatus) -> CutReport {
+    CutReport {
+        from: cut.from.0,
+        to: cut.to.0,
+        link: cut.link,
     }
 }
 
@@ -82,6 +92,7 @@ fn own_state(status: &ClusterStatus, is_draining: bool) -> NodeState {
     match (status.incarnation, status.standing) {
         (None, _) => NodeState::Joining,
         _ if is_draining || status.draining => NodeState::Draining,
+        (_, LeaseState::Active) if status.cut_off => NodeState::CutOff,
         (_, LeaseState::Active) => NodeState::Live,
         (_, LeaseState::Suspended) => NodeState::Suspended,
         (_, LeaseState::Fenced) => NodeState::Fenced,
@@ -106,6 +117,7 @@ fn peer(peer: &PeerStatus) -> NodeReport {
 fn peer_state(peer: &PeerStatus) -> NodeState {
     match peer.lease.map(|lease| lease.state) {
         Some(lease::NodeState::Dead) => NodeState::Dead,
+        Some(lease::NodeState::Draining) if peer.cut_off => NodeState::CutOff,
         Some(lease::NodeState::Draining) => NodeState::Draining,
         Some(lease::NodeState::Alive) if peer.heard => NodeState::Live,
         Some(lease::NodeState::Alive) => NodeState::Silent,
@@ -137,6 +149,8 @@ pub(crate) mod tests {
             standing: LeaseState::Active,
             lease_age_ms: Some(700),
             draining: false,
+            cut_off: false,
+            cuts: Vec::new(),
             not_ready: Vec::new(),
             peers: Vec::new(),
             shards: ShardsStatus::default(),
@@ -161,6 +175,7 @@ pub(crate) mod tests {
         PeerStatus {
             node: NodeId(node),
             heard: true,
+            cut_off: false,
             lease: Some(LeaseRow {
                 incarnation: Incarnation(1),
                 sequence: 9,
@@ -213,6 +228,28 @@ pub(crate) mod tests {
             states(&shown),
             expected.map(|(node, state)| (node, state.to_owned()))
         );
+    }
+
+    #[test]
+    fn cuts_and_nodes_that_stepped_aside_are_shown() {
+        let mut status = second_of_three();
+        status.peers[1] = other(3, lease::NodeState::Draining);
+        (status.cut_off, status.peers[1].cut_off) = (true, true);
+        status.cuts = vec![CutStatus {
+            from: NodeId(1),
+            to: NodeId(3),
+            link: link(3),
+        }];
+
+        let shown = json!(multi_node(&status, 0, false));
+
+        let expected = [(1, "live"), (2, "cut_off"), (3, "cut_off")];
+        assert_eq!(
+            states(&shown),
+            expected.map(|(node, state)| (node, state.to_owned()))
+        );
+        let cut = json!({"from": 1, "to": 3, "link": "10.0.0.3:7947"});
+        assert_eq!(shown["cuts"], json!([cut]));
     }
 
     #[test]

@@ -38,6 +38,7 @@ async fn beside_absent_node(tasks: &Tasks) -> TestServer {
             node,
             link,
             api: None,
+            reach: None,
         })
         .await
         .unwrap();

@@ -10,7 +10,7 @@ use zajil_model::lease::holder::LeaseHolder;
 use zajil_model::lease::{Incarnation, LeaseMonitor, LeaseRow, NodeState, RENEWAL_TIMEOUT};
 
 use super::ClusterError;
-use crate::ownership_store::{CasResult, Member, OwnershipStoreError};
+use crate::ownership_store::{CasResult, OwnershipStoreError};
 use crate::state::ClusterState;
 
 /// Delay between two attempts to call the store.
@@ -29,7 +29,7 @@ pub(crate) async fn join(
     previous: Option<Incarnation>,
 ) -> Result<LeaseHolder, ClusterError> {
     retry_until_answered(shared, || {
-        shared.ports.ownership_store.add_member(member(shared))
+        shared.ports.ownership_store.add_member(shared.member())
     })
     .await;
     loop {
@@ -42,15 +42,6 @@ pub(crate) async fn join(
             return Ok(holder);
         }
         sleep(RETRY_DELAY).await;
-    }
-}
-
-const fn member(shared: &ClusterState) -> Member {
-    let config = &shared.config;
-    Member {
-        node: config.node,
-        link: config.link,
-        api: config.api,
     }
 }
 

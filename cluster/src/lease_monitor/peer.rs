@@ -7,7 +7,9 @@
 
 use std::time::Duration;
 
-use zajil_model::lease::{Incarnation, LeaseMonitor, LeaseRow, NodeState, RENEW_INTERVAL};
+use zajil_model::lease::{
+    Incarnation, LEASE_DURATION, LeaseMonitor, LeaseRow, NodeState, RENEW_INTERVAL,
+};
 use zajil_model::time::Mono;
 
 use crate::membership::Peer;
@@ -38,6 +40,8 @@ pub(super) struct MonitoredPeer {
     /// Last row that was read. Kept while the store does not respond.
     pub(super) row: Option<LeaseRow>,
     pub(super) read: Option<Mono>,
+    /// When a read last found a new row.
+    changed_at: Option<Mono>,
     pub(super) is_primary: bool,
     /// Number of live nodes in the cluster.
     pub(super) nodes: usize,
@@ -54,7 +58,16 @@ impl MonitoredPeer {
     pub(super) fn observe(&mut self, row: LeaseRow, now: Mono) {
         self.is_steady = self.monitor.seen() != Some(row);
         self.monitor.observe(row, now);
-        self.row = Some(row);
+        if self.row.replace(row) != Some(row) {
+            self.changed_at = Some(now);
+        }
+    }
+
+    /// Whether the peer seems to renew its lease. Gossip counts too, because most nodes seldom read
+    /// the row while gossip reports renewals.
+    pub(super) fn is_renewing(&self, now: Mono) -> bool {
+        let is_recent = |at: Mono| now.since(at) < LEASE_DURATION;
+        self.renews(now) || self.changed_at.is_some_and(is_recent)
     }
 
     pub(super) fn on_read_failed(&mut self) {

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
+use zajil_model::lease::NodeId;
 use zajil_model::shard_group::ShardGroup;
+
+use crate::reach::CutStatus;
 
 zajil_model::metric_names! {
     counter RENEWALS = "zajil_lease_renewals_total",
@@ -57,6 +60,12 @@ zajil_model::metric_names! {
     gauge UNGROUPED = "zajil_shards_ungrouped",
         "Shards of the cluster that are still owned one by one, as in version 0.5. It falls to 0 \
          after all nodes have been upgraded.";
+    gauge CUT_OFF = "zajil_cluster_cut_off",
+        "1 while this node leaves its shards (groups of WhatsApp numbers) to the other nodes, \
+         because its connections with them do not work, or have only just recovered.";
+    gauge UNREACHABLE = "zajil_link_unreachable",
+        "1 while this node cannot connect to a running node, by the number (`peer`) and the \
+         `address` of that node. The metric is absent until that first happens.";
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +95,7 @@ pub(crate) struct OwnershipMetrics {
     takeover_pending: Gauge,
     node_takeover_seconds: Histogram,
     ungrouped: Gauge,
+    cut_off: Gauge,
 }
 
 impl OwnershipMetrics {
@@ -116,6 +126,7 @@ impl OwnershipMetrics {
             takeover_pending: gauge!(TAKEOVER_PENDING),
             node_takeover_seconds: histogram!(NODE_TAKEOVER_SECONDS),
             ungrouped: gauge!(UNGROUPED),
+            cut_off: gauge!(CUT_OFF),
         }
     }
 
@@ -176,6 +187,19 @@ impl OwnershipMetrics {
 
     pub(crate) fn ungrouped(&self, shards: usize) {
         self.ungrouped.set(shards as f64);
+    }
+
+    pub(crate) fn cut_off(&self, is_aside: bool) {
+        self.cut_off.set(f64::from(is_aside));
+    }
+
+    /// Updates the links of the node `me` that have broken or recovered.
+    pub(crate) fn cuts(&self, me: NodeId, before: &[CutStatus], now: &[CutStatus]) {
+        for cut in before.iter().chain(now).filter(|cut| cut.from == me) {
+            let (peer, address) = (cut.to.0.to_string(), cut.link.to_string());
+            gauge!(UNREACHABLE, "peer" => peer, "address" => address)
+                .set(f64::from(now.contains(cut)));
+        }
     }
 
     pub(crate) fn busy(&self, shards: usize) {

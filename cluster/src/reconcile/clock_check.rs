@@ -63,6 +63,5 @@ fn compare_clocks(shared: &ClusterState, store: Timestamp) {
             "the clock differs from the database clock by {ahead} s; the node acquires no shards"
         ));
     }
-    shared.renew.notify_one();
-    shared.scan_now.notify_one();
+    shared.on_state_changed();
 }

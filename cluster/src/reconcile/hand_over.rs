@@ -120,8 +120,8 @@ pub(super) async fn close(
 }
 
 /// Releases the row and returns its new epoch. Returns `None` if the row was not released. If the
-/// row still names this node, the group is acquired again after the next read of the rows.
-async fn release(
+/// row still names this node, the next plan acquires or releases the group again.
+pub(super) async fn release(
     shared: &ClusterState,
     incarnation: &ActiveIncarnation,
     group: ShardGroup,

@@ -167,13 +167,19 @@ impl OwnershipStore for Client {
 
     async fn members(&self) -> Result<Vec<Member>, OwnershipStoreError> {
         self.ask("read the members", |state| {
-            state.members.values().copied().collect()
+            state.member_requests += 1;
+            state.members.values().cloned().collect()
         })
         .await
     }
 
     async fn add_member(&self, member: Member) -> Result<(), OwnershipStoreError> {
         let add = move |state: &mut State| {
+            state.member_requests += 1;
+            let mut member = member;
+            if state.earlier.contains(&member.node) {
+                member.reach = None;
+            }
             state.members.insert(member.node, member);
         };
         self.ask("add a member", add).await

@@ -1,15 +1,15 @@
 //! Deterministic simulation of whole clusters, with random faults and simulated time.
 //!
 //! The nodes run the real code of this crate in one process. Faults affect their environment: the
-//! store is slow, unreachable or loses responses; gossip reports wrong peers; clocks drift and
-//! jump. Nodes also crash, freeze and drain, and some start twice. A seed determines each run. To
-//! repeat a run:
+//! store is slow, unreachable or loses responses; gossip reports wrong peers; links are cut; clocks
+//! drift and jump. Nodes also crash, freeze and drain, and some start twice. A seed determines each
+//! run. To repeat a run:
 //! `ZAJIL_TEST_SEED=n cargo test -p zajil-cluster --test simulation`
 //!
 //! [`oracle`] checks the invariants at every send and every change of a row. Two mechanisms test
 //! the checks themselves: runs without one of the safeguards must fail
 //! ([`Variant`](world::Variant)), and all runs together must reach a list of rare states
-//! ([`rare`]).
+//! ([`rare`]). [`cuts`] demands progress while links are cut.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,8 +25,10 @@ use crate::world::Variant;
 
 mod client;
 mod clock;
+mod cuts;
 mod full_size;
 mod nemesis;
+mod network;
 mod oracle;
 mod pause;
 mod rare;

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use zajil_cluster::membership::fake::GossipRounds;
 use zajil_model::lease::NodeId;
 
+use crate::network::Cuts;
 use crate::oracle::Verdict;
 use crate::rare::Rare;
 use crate::store::Connection;
@@ -18,9 +19,9 @@ use crate::world::{Process, Variant, World};
 const TROUBLE_FOR: Duration = Duration::from_secs(45);
 
 /// Time for the cluster to recover and balance its shards after the last fault. It covers a lease
-/// expiry, the delay before rebalancing, and the 30 s in which an unresponsive node receives no
-/// shards.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(75);
+/// expiry, the delay before rebalancing, the 30 s in which an unresponsive node receives no shards,
+/// and the 30 s after which a node that was cut off returns.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(105);
 
 /// Interval of checks and of simulated gossip.
 const STEP: Duration = Duration::from_millis(500);
@@ -32,7 +33,8 @@ enum Until {
     Started(NodeId),
     Clock(NodeId),
     Gossip(NodeId),
-    Link,
+    Offers,
+    Cuts,
     Twin(Process),
 }
 
@@ -214,7 +216,7 @@ impl Nemesis {
         let node = NodeId(self.world.random.random_range(1..=count));
         let long = Duration::from_millis(self.world.random.random_range(300..14_000));
         let until = Instant::now() + long;
-        match self.world.random.random_range(0..100) {
+        match self.world.random.random_range(0..112) {
             0..18 => self.pause(node, until),
             18..34 => self.crash(node, until),
             34..58 => self.lose_the_store(node, until),
@@ -232,12 +234,22 @@ impl Nemesis {
             }
             78..83 => self.jump(node, until),
             83..88 => {
-                self.world.network.cut.store(true, Ordering::Relaxed);
-                self.pending.push((until, Until::Link));
+                self.lose_offers(true);
+                self.pending.push((until, Until::Offers));
             }
             88..95 => self.drain(node),
-            _ => self.twin(node, until),
+            95..100 => self.twin(node, until),
+            _ => {
+                *self.world.network.cuts.lock() = Cuts::random(&mut self.world.random, count);
+                // Only a long cut makes a node step aside.
+                self.pending.push((until + long * 2, Until::Cuts));
+            }
         }
+    }
+
+    fn lose_offers(&self, are_lost: bool) {
+        let network = &self.world.network;
+        network.loses_offers.store(are_lost, Ordering::Relaxed);
     }
 
     /// Starts a second process with the same node id. In half of the cases, the first process
@@ -316,7 +328,8 @@ impl Nemesis {
             Until::Connection(node) => self.world.store.set_connection(node, Connection::Open),
             Until::Clock(node) => self.world.nodes[&node].clock.wall_off(0),
             Until::Gossip(node) => self.gossip.mend(node),
-            Until::Link => self.world.network.cut.store(false, Ordering::Relaxed),
+            Until::Offers => self.lose_offers(false),
+            Until::Cuts => *self.world.network.cuts.lock() = Cuts::default(),
             Until::Twin(twin) => twin.kill.cancel(),
             Until::Started(node) => {
                 // A killed process has ended by now, but a draining one may still be running. In
@@ -335,6 +348,8 @@ impl Nemesis {
         let nodes = self.world.nodes.iter();
         let nodes = nodes.map(|(node, process)| (*node, runs(process)));
         let now = Instant::now().duration_since(self.world.zero);
-        self.gossip.run(now, &nodes.collect(), |_, _| true);
+        let cuts = self.world.network.cuts.lock();
+        let reaches = |from, to| cuts.has_gossip(from, to);
+        self.gossip.run(now, &nodes.collect(), reaches);
     }
 }

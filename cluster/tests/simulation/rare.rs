@@ -33,6 +33,8 @@ pub(crate) enum Rare {
     QuickRestart,
     /// A node handed its shards over because of its wrong clock.
     ClockOff,
+    /// A node gave up its shards, because it was cut off from other nodes.
+    SteppedAside,
     LostWhileOpening,
     /// A shard was opened with the state of its previous owner.
     HandedOver,
@@ -45,7 +47,7 @@ pub(crate) enum Rare {
 }
 
 impl Rare {
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 21] = [
         Self::FencedWhileServing,
         Self::SuspendedAndBack,
         Self::LostAnswerToRenewal,
@@ -60,6 +62,7 @@ impl Rare {
         Self::DrainCut,
         Self::QuickRestart,
         Self::ClockOff,
+        Self::SteppedAside,
         Self::LostWhileOpening,
         Self::HandedOver,
         Self::OpenFailed,

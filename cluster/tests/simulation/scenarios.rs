@@ -286,7 +286,8 @@ async fn wrong_clock_of_one_database_server_moves_no_shard() {
 async fn released_shards_are_acquired_even_if_all_offers_are_lost() {
     let mut cluster = Nemesis::quiet(3).await;
 
-    cluster.world.network.cut.store(true, Ordering::Relaxed);
+    let network = &cluster.world.network;
+    network.loses_offers.store(true, Ordering::Relaxed);
     let process = cluster.world.nodes[&FIRST].clone();
     cluster
         .world

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,7 +15,8 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
-use zajil_cluster::{ClosedShard, Cluster, Handover, Ownership, ShardError, ShardHost};
+use zajil_cluster::link::{LinkError, RequestOutcome};
+use zajil_cluster::{ClosedShard, Handover, Ownership, ShardError, ShardHost};
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lease::NodeId;
 use zajil_model::lease::shard::ShardOwner;
@@ -24,6 +25,7 @@ use zajil_model::time::Clock;
 use zajil_tasks::boxed;
 
 use crate::client::Client;
+use crate::network::Network;
 use crate::oracle::{Oracle, ProcessId};
 use crate::rare::Rare;
 
@@ -35,17 +37,6 @@ const APPEND_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Maximum number of checks whether an append still runs while a shard closes.
 const MAX_CLOSE_CHECKS: u32 = 100;
-
-/// Simulated link between the nodes, for handovers.
-#[derive(Debug, Default)]
-pub(crate) struct Network {
-    pub(crate) nodes: Mutex<BTreeMap<NodeId, Cluster>>,
-    pub(crate) cut: AtomicBool,
-    /// Whether all nodes can read whole groups.
-    pub(crate) is_upgraded: AtomicBool,
-    /// Source of increasing ids for all nodes.
-    ticks: AtomicU64,
-}
 
 #[derive(Debug)]
 pub(crate) struct Worker {
@@ -288,10 +279,22 @@ impl ShardHost for Worker {
     async fn offer(&self, next: NodeId, group: ShardGroup, handover: Handover) -> Option<Epoch> {
         sleep(Duration::from_millis(self.dice(1..6))).await;
         let unlucky = self.dice(0..100) < 3 && self.trouble.load(Ordering::Relaxed);
-        if unlucky || self.network.cut.load(Ordering::Relaxed) {
+        let has_link = self.network.cuts.lock().has_link(self.node(), next);
+        if unlucky || !has_link || self.network.loses_offers.load(Ordering::Relaxed) {
             return None;
         }
         let next = self.network.nodes.lock().get(&next).cloned()?;
-        next.accept_group(group, handover).await.ok()
+        next.cluster.accept_group(group, handover).await.ok()
+    }
+
+    async fn probe(&self, node: NodeId, _timeout: Duration) -> Result<(), LinkError> {
+        if self.network.probe(self.node(), node).await {
+            return Ok(());
+        }
+        Err(LinkError::Unreachable {
+            node,
+            reason: "no connection".to_owned(),
+            outcome: RequestOutcome::NotExecuted,
+        })
     }
 }

@@ -24,11 +24,12 @@ use zajil_tasks::Tasks;
 
 use crate::client::Client;
 use crate::clock::SimClock;
+use crate::network::{Endpoint, Network};
 use crate::oracle::{Oracle, ProcessId};
 use crate::pause::{Pausable, Switch};
 use crate::rare::Rare;
 use crate::store::Store;
-use crate::worker::{Network, Worker};
+use crate::worker::Worker;
 
 /// Number of groups. It is low, so that thousands of runs are fast. It is not divisible by 2, 3 or
 /// 4, the possible numbers of nodes, so some nodes own one group more than the others.
@@ -122,10 +123,12 @@ impl World {
         }
         let membership = self.gossip.join(peer(node.0, u64::from(self.started)));
         let process = self.process(node, folder, membership);
-        self.network
-            .nodes
-            .lock()
-            .insert(node, process.cluster.clone());
+        let endpoint = Endpoint {
+            cluster: process.cluster.clone(),
+            switch: process.switch.clone(),
+            over: process.over.clone(),
+        };
+        self.network.nodes.lock().insert(node, endpoint);
         self.nodes.insert(node, process);
     }
 
@@ -241,6 +244,9 @@ impl World {
             }
             if status.shards.held_back > 0 {
                 self.oracle.reached(Rare::MassGuard);
+            }
+            if status.cut_off {
+                self.oracle.reached(Rare::SteppedAside);
             }
             let off = status.not_ready.iter().any(|why| why.contains("clock"));
             if off && process.worker.serves() == 0 && !status.draining {

@@ -37,8 +37,8 @@ pub const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub struct ClusterView<'a> {
     /// This node, and its current incarnation (run).
     pub me: ShardOwner,
-    /// Whether the node is shutting down. If so, it releases its groups even if no other node can
-    /// acquire them.
+    /// Whether the node is shutting down or has stepped aside. If so, it releases its groups even
+    /// if it cannot offer them to any node.
     pub leaving: bool,
     /// Whether all nodes can read whole groups.
     pub may_merge: bool,
@@ -47,8 +47,8 @@ pub struct ClusterView<'a> {
     pub nodes: &'a BTreeMap<NodeId, LeaseRow>,
     /// Groups that this node holds, including those that are opening or closing.
     pub held_groups: &'a BTreeMap<ShardGroup, Epoch>,
-    /// Nodes that are missing in the gossip, or that did not acquire or confirm groups. They get no
-    /// groups, even if their lease is valid.
+    /// Nodes that are missing in the gossip, are cut off, or did not acquire or confirm groups.
+    /// They get no groups, even if their lease is valid.
     pub silent: &'a BTreeSet<NodeId>,
 }
 
@@ -68,6 +68,8 @@ pub enum ShardStep {
     Acquire,
     /// Close the group and release it, to this node if given.
     HandOver(Option<NodeId>),
+    /// Release the group, which this node owns according to the row, but does not hold.
+    Release,
     /// Drop the group: another node has acquired it in the meantime, or it stopped after an error.
     Drop,
     /// Close the singles of this whole group, which this node all holds, and open the group.
@@ -127,6 +129,7 @@ impl ShardPlanner {
                 None if view.is_free(*group, row) => {
                     self.acquire_in_turn(&view, *group, now, &mut plan)
                 }
+                None if view.is_released_unnoticed(row) => plan.recheck_in(RECHECK_INTERVAL),
                 None => {}
             }
         }
@@ -148,11 +151,15 @@ impl ShardPlanner {
     }
 
     /// Reacquires a group that this node owns according to the row, but does not hold. Either a
-    /// response was lost, or opening the group failed.
+    /// response was lost, or opening or releasing the group failed. A node that takes no groups
+    /// releases it instead, because no other node can acquire it while this one renews its lease.
     fn reacquire(&self, view: &PlannerView<'_>, group: ShardGroup, plan: &mut ShardPlan) {
-        if self.candidates.contains(&view.cluster.me.node) {
-            plan.steps.insert(group, ShardStep::Acquire);
-        }
+        let step = if self.candidates.contains(&view.cluster.me.node) {
+            ShardStep::Acquire
+        } else {
+            ShardStep::Release
+        };
+        plan.steps.insert(group, step);
     }
 
     /// Acquires a free group if this node is the preferred one, or if the preferred nodes did not
@@ -285,6 +292,13 @@ impl<'a> PlannerView<'a> {
         };
         let now = self.cluster.rows.get(&group);
         now == Some(row) && row.owner.as_ref().is_none_or(gone)
+    }
+
+    /// Whether the owner is about to release the group, and cannot tell this node when it has.
+    fn is_released_unnoticed(&self, row: &ShardRow) -> bool {
+        let is_leaving = |node| !self.candidates.contains(&node) && !self.is_responsive(node);
+        self.candidates.contains(&self.cluster.me.node)
+            && row.owner.is_some_and(|owner| is_leaving(owner.node))
     }
 
     fn desired_owner(&self, group: ShardGroup) -> Option<NodeId> {

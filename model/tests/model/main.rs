@@ -17,6 +17,7 @@ mod limits;
 mod opt_out_memory;
 mod pace;
 mod quota;
+mod reach;
 mod replies;
 mod send_window;
 mod sending_hours;

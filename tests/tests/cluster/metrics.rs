@@ -5,8 +5,10 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::metrics_page::MetricsPage;
 
 /// Additional metrics of nodes that share a database.
-const FAMILIES_OF_SEVERAL: [&str; 37] = [
+const FAMILIES_OF_SEVERAL: [&str; 39] = [
+    "zajil_cluster_cut_off",
     "zajil_cluster_view_hash",
+    "zajil_cql_missing_data_total",
     "zajil_cql_open_shards",
     "zajil_cql_partitions_total",
     "zajil_cql_repeated_total",

@@ -38,6 +38,9 @@ impl ChannelManagement {
         let request = CollectObservations { instance, run };
         let router = &self.node.shard_router;
         for node in self.node.other_live_nodes().await? {
+            if self.node.ownership.has_stepped_aside(node) {
+                continue;
+            }
             let more = router.call_node(node, &request, READ_TIMEOUT).await;
             let silent = EngineError::Unavailable(problem::proof_not_recorded());
             all.extend(more.ok().flatten().ok_or(silent)?);

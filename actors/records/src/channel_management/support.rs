@@ -65,10 +65,11 @@ impl ChannelManagement {
             .lease_rows()
             .await
             .map_err(problem::nodes_unknown)?;
-        let me = self.node.ownership.node();
+        // Like a dead node, a node that has stepped aside cannot be asked, and gets no requests.
+        let ownership = &self.node.ownership;
         for (node, _) in Confirmations::required(&rows)
             .missing()
-            .filter(|(node, _)| *node != me)
+            .filter(|(node, _)| *node != ownership.node() && !ownership.has_stepped_aside(*node))
         {
             let request = SupportsChannel { kind };
             let support = self

@@ -172,7 +172,7 @@ impl StoredOwnership {
                 // The node may also have released its lease since.
                 let current = self.read_lease(member.node).await?.filter(is_held);
                 if current.is_some_and(|current| current != *lease) {
-                    return Ok(Some(*member));
+                    return Ok(Some(member.clone()));
                 }
             }
         }
@@ -390,8 +390,39 @@ impl OwnershipStore for StoredOwnership {
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::placement::reach::{Reach, Role};
+
     use super::*;
     use crate::rows::testing::{ONE, assert_key};
+
+    #[test]
+    fn member_rows_are_shared_with_version_0_6() {
+        #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+        struct EarlierMember {
+            node: NodeId,
+            link: std::net::SocketAddr,
+            api: Option<std::net::SocketAddr>,
+        }
+        let (node, link, api) = (NodeId(1), ([10, 0, 0, 1], 7_947).into(), None);
+        let earlier = EarlierMember { node, link, api };
+        let member = |reach| Member {
+            node,
+            link,
+            api,
+            reach,
+        };
+        let reach = Reach {
+            role: Role::Aside,
+            unreached: [NodeId(2)].into(),
+        };
+
+        let new = MEMBERS.row((), node).put(&member(Some(reach))).value;
+        let old = rmp_serde::to_vec_named(&earlier).unwrap();
+
+        let read: EarlierMember = zajil_msgpack::from_slice(&new.unwrap()).unwrap();
+        assert_eq!(read, earlier);
+        assert_eq!(MEMBERS.decode(&old).unwrap(), member(None));
+    }
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -37,6 +37,7 @@ async fn authority_changes_only_while_no_other_node_has_a_lease() {
         node: other,
         link: SocketAddr::from(([127, 0, 0, 1], 7_947)),
         api: None,
+        reach: None,
     };
     rows.add_member(member).await.unwrap();
     let alive = LeaseRow::next_incarnation(None);

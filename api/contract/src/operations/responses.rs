@@ -74,6 +74,9 @@ pub struct ClusterReport {
     /// Shards that this node cannot open yet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_back: Option<u64>,
+    /// The links between running nodes that do not work.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cuts: Option<Vec<CutReport>>,
     /// Why this node is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<Vec<String>>,
@@ -82,6 +85,15 @@ pub struct ClusterReport {
     /// The node's own state of the cluster, for debugging.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<Value>,
+}
+
+/// A node that cannot reach another one. The opposite direction may work.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct CutReport {
+    pub from: u64,
+    pub to: u64,
+    /// Address of the node that is not reached.
+    pub link: SocketAddr,
 }
 
 /// A node. `Some(None)` is a `null` in the response, for a field that it has but does not know.

@@ -169,7 +169,7 @@ words! {
     }
     NodeState {
         Joining = "joining", Live = "live", Draining = "draining", Suspended = "suspended",
-        Fenced = "fenced", Silent = "silent", Dead = "dead",
+        Fenced = "fenced", Silent = "silent", Dead = "dead", CutOff = "cut_off",
     }
     OptOutSource {
         Api = "api", Dashboard = "dashboard", Operator = "operator", Reply = "reply",

@@ -101,7 +101,7 @@ fn count_acquired(plan: &ShardPlan) -> usize {
 fn handovers(plan: &ShardPlan) -> Vec<(ShardGroup, Option<NodeId>)> {
     let hand_over = |(group, step): (&ShardGroup, &ShardStep)| match step {
         ShardStep::HandOver(to) => Some((*group, *to)),
-        ShardStep::Acquire | ShardStep::Drop | ShardStep::Merge => None,
+        ShardStep::Acquire | ShardStep::Release | ShardStep::Drop | ShardStep::Merge => None,
     };
     plan.steps.iter().filter_map(hand_over).collect()
 }
@@ -394,6 +394,32 @@ fn single_node_keeps_its_shards_until_it_shuts_down() {
         handovers(&left),
         [0, 1, 2].map(|number| (single(number), None))
     );
+}
+
+#[test]
+fn draining_node_releases_shards_that_it_does_not_hold() {
+    let cluster = TestCluster::new(2, 2)
+        .owned_by(1)
+        .with_state(1, NodeState::Draining);
+
+    let plan = cluster.plan(1, &mut ShardPlanner::default(), at(0));
+
+    let released = [0, 1].map(|number| (single(number), ShardStep::Release));
+    assert_eq!(plan.steps, BTreeMap::from(released));
+}
+
+#[test]
+fn shards_of_a_silent_draining_node_are_checked_every_second() {
+    let mut cluster = TestCluster::new(2, 2)
+        .owned_by(1)
+        .with_state(1, NodeState::Draining);
+    let heard = cluster.plan(2, &mut ShardPlanner::default(), at(0));
+
+    cluster.silent.insert(NodeId(1));
+    let silent = cluster.plan(2, &mut ShardPlanner::default(), at(0));
+
+    assert_eq!(heard.recheck_after, None);
+    assert_eq!(silent.recheck_after, Some(RECHECK_INTERVAL));
 }
 
 #[test]

@@ -21,6 +21,7 @@ fn settle(cluster: &mut TestCluster, planner: &mut BTreeMap<u64, ShardPlanner>, 
                 let after = match step {
                     ShardStep::Acquire => row.acquired(owner(*node), lease).unwrap(),
                     ShardStep::HandOver(to) => hand_over(*node, to, &row),
+                    ShardStep::Release => hand_over(*node, None, &row),
                     ShardStep::Drop => row,
                     ShardStep::Merge => {
                         let singles =

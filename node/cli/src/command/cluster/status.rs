@@ -1,7 +1,7 @@
 //! `zajil cluster status`: shows the nodes as one of them sees them.
 
 use anyhow::Result;
-use zajil_contract::operations::{ClusterReport, GetClusterReport, NodeReport};
+use zajil_contract::operations::{ClusterReport, CutReport, GetClusterReport, NodeReport};
 use zajil_tasks::boxed;
 
 use super::super::connect;
@@ -52,6 +52,11 @@ pub(in crate::command) fn notes(cluster: &ClusterReport) -> Vec<String> {
             notes.push(format!("{count} {words}"));
         }
     }
+    for CutReport { from, to, link } in cluster.cuts.iter().flatten() {
+        notes.push(format!(
+            "node {from} cannot reach node {to} at {link} (TCP)"
+        ));
+    }
     for why in cluster.not_ready.iter().flatten() {
         notes.push(format!("not ready: {}", shown(why)));
     }
@@ -77,6 +82,7 @@ mod tests {
             "moving": 12,
             "nobody": 3,
             "held_back": 1,
+            "cuts": [{ "from": 1, "to": 3, "link": "10.0.0.3:7947" }],
             "not_ready": ["the clock is off"],
             "troubles": [{ "at": "2027-01-15T08:00:00.000000Z", "what": "a take failed" }],
         });
@@ -94,6 +100,7 @@ mod tests {
                 "12 shards are moving",
                 "3 shards have no owner",
                 "1 nodes seem dead; waiting one more lease, because this node may itself be cut off",
+                "node 1 cannot reach node 3 at 10.0.0.3:7947 (TCP)",
                 "not ready: the clock is off",
             ]
         );

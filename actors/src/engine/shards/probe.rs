@@ -1,0 +1,15 @@
+//! Request with which a node finds out whether it reaches another one.
+
+use crate::engine::Engine;
+use crate::runtime::shard_router::owner_request;
+
+owner_request!(
+    /// Does nothing. Any reply shows that the link works, also the refusal of an earlier version.
+    pub struct Probe {}
+
+    #[number(352)]
+    #[retry(Always)]
+    async fn execute(self, _engine: &Engine) -> bool {
+        true
+    }
+);

@@ -1,0 +1,125 @@
+//! Makes a node step aside while it is cut off from the nodes that stay.
+//!
+//! [`probe`] finds out which nodes this one reaches, and publishes that in its member row. The
+//! lease monitor reads all member rows anyway, and passes them to [`judge`]. So without cuts, no
+//! further request goes to the database. The rules are in [`zajil_model::placement::reach`].
+//!
+//! A node that has stepped aside keeps its lease, and appears as draining, like a node with a wrong
+//! clock. The reconciler then releases its groups.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+
+use serde::Serialize;
+use zajil_model::lease::NodeId;
+use zajil_model::placement::reach::standing::{Standing, StandingTracker};
+use zajil_model::placement::reach::{Cut, LiveNodes, Role, cuts, who_steps_aside};
+use zajil_model::time::Mono;
+
+use crate::ownership_store::Member;
+use crate::state::ClusterState;
+
+pub(crate) mod probe;
+
+/// A node that cannot reach another one, although both renew their leases.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct CutStatus {
+    pub from: NodeId,
+    pub to: NodeId,
+    /// Address of the link of the node that is not reached.
+    pub link: SocketAddr,
+}
+
+/// What this incarnation knows about the links of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct ReachView {
+    /// The nodes that the probes of this node do not reach.
+    pub(crate) unreached: BTreeSet<NodeId>,
+    pub(crate) cuts: Vec<CutStatus>,
+    /// The member rows, as they were last read or written.
+    members: BTreeMap<NodeId, Member>,
+    /// The nodes that have to step aside, whether they have done so or not.
+    losers: BTreeSet<NodeId>,
+    tracker: StandingTracker,
+}
+
+/// Applies the verdict on the member rows that were read at `read_at`.
+pub(crate) fn judge(
+    shared: &ClusterState,
+    members: BTreeMap<NodeId, Member>,
+    nodes: &LiveNodes,
+    read_at: Mono,
+) {
+    let (me, mut verdict) = (shared.me(), who_steps_aside(nodes));
+    let with_link = |Cut { from, to }| {
+        let link = members.get(&to)?.link;
+        Some(CutStatus { from, to, link })
+    };
+    let cuts = Vec::from_iter(cuts(nodes).into_iter().filter_map(with_link));
+    let mut view = shared.reach.lock();
+    shared.metrics.cuts(me, &view.cuts, &cuts);
+    (view.members, view.cuts) = (members, cuts);
+    view.losers = verdict.keys().copied().collect();
+    let was_aside = view.is_aside();
+    let cut_from = verdict.remove(&me).unwrap_or_default();
+    view.tracker.on_verdict(cut_from, nodes, read_at);
+    let (is_aside, reason) = (view.is_aside(), view.why_aside(read_at));
+    drop(view);
+
+    let others = nodes.iter().filter(|(id, _)| **id != me);
+    let others = others.filter(|(_, node)| node.role() == Some(Role::Aside));
+    let aside = others.map(|(id, _)| *id).chain(is_aside.then_some(me));
+    shared.ports.ownership.set_aside(aside.collect());
+    if is_aside != was_aside {
+        match reason {
+            Some(reason) => shared.report_problem(reason),
+            None => tracing::info!("the node is no longer cut off, and takes shards again"),
+        }
+        shared.metrics.cut_off(is_aside);
+        shared.on_state_changed();
+    }
+}
+
+/// Forgets everything when an incarnation has ended.
+pub(crate) fn forget(shared: &ClusterState) {
+    let view = std::mem::take(&mut *shared.reach.lock());
+    shared.ports.ownership.set_aside(BTreeSet::new());
+    shared.metrics.cuts(shared.me(), &view.cuts, &[]);
+    shared.metrics.cut_off(false);
+}
+
+impl ReachView {
+    /// Whether a verdict may be near, so that the member rows are worth reading more often.
+    pub(crate) fn has_trouble(&self) -> bool {
+        !self.unreached.is_empty() || !self.cuts.is_empty() || self.is_aside()
+    }
+
+    /// Whether an offer would not reach this node, or it would soon give the group up again.
+    pub(crate) fn is_unfit(&self, node: NodeId) -> bool {
+        self.unreached.contains(&node) || self.losers.contains(&node)
+    }
+
+    /// Explains why this node has stepped aside, if it has.
+    pub(crate) fn why_aside(&self, now: Mono) -> Option<String> {
+        match self.tracker.standing() {
+            Standing::Serving => None,
+            Standing::CutOff(nodes) => {
+                let members = nodes.iter().filter_map(|node| self.members.get(node));
+                let named = |member: &Member| format!("node {} ({})", member.node.0, member.link);
+                Some(format!(
+                    "the node is cut off from {}, so it leaves its shards to the other nodes: \
+                     allow TCP to cluster.link in both directions",
+                    Vec::from_iter(members.map(named)).join(", ")
+                ))
+            }
+            Standing::Returning(at) => Some(format!(
+                "the node was cut off, and returns in {} s if its links keep working",
+                at.since(now).as_secs() + 1
+            )),
+        }
+    }
+
+    fn is_aside(&self) -> bool {
+        *self.tracker.standing() != Standing::Serving
+    }
+}

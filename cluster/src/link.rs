@@ -259,11 +259,7 @@ impl LinkError {
     pub const fn is_disconnected(&self) -> bool {
         matches!(
             self,
-            Self::Unreachable { .. }
-                | Self::HandshakeFailed { .. }
-                | Self::DeadlineExceeded {
-                    outcome: RequestOutcome::NotExecuted
-                }
+            Self::Unreachable { .. } | Self::HandshakeFailed { .. }
         )
     }
 

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use serde::Serialize;
 use zajil_model::lease::NodeId;
 use zajil_model::placement::reach::standing::{Standing, StandingTracker};
-use zajil_model::placement::reach::{Cut, LiveNodes, Role, cuts, who_steps_aside};
+use zajil_model::placement::reach::{Cut, LiveNodes, Reach, Role, cuts, who_steps_aside};
 use zajil_model::time::Mono;
 
 use crate::ownership_store::Member;
@@ -58,6 +58,9 @@ pub(crate) fn judge(
     let cuts = Vec::from_iter(cuts(nodes).into_iter().filter_map(with_link));
     let mut view = shared.reach.lock();
     shared.metrics.cuts(me, &view.cuts, &cuts);
+    if view.cuts != cuts {
+        shared.publish_reach.notify_one();
+    }
     (view.members, view.cuts) = (members, cuts);
     view.losers = verdict.keys().copied().collect();
     let was_aside = view.is_aside();
@@ -89,6 +92,16 @@ pub(crate) fn forget(shared: &ClusterState) {
 }
 
 impl ReachView {
+    /// Returns what the node `me` publishes.
+    pub(crate) fn report(&self, me: NodeId, role: Role) -> Reach {
+        let inward = self.cuts.iter().filter(|cut| cut.to == me);
+        Reach {
+            role,
+            unreached: self.unreached.clone(),
+            unreached_by: inward.map(|cut| cut.from).collect(),
+        }
+    }
+
     /// Whether a verdict may be near, so that the member rows are worth reading more often.
     pub(crate) fn has_trouble(&self) -> bool {
         !self.unreached.is_empty() || !self.cuts.is_empty() || self.is_aside()

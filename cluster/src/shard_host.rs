@@ -74,10 +74,10 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
     /// which the next owner opened the group, or `None` if it did not confirm that.
     async fn offer(&self, next: NodeId, group: ShardGroup, handover: Handover) -> Option<Epoch>;
 
-    /// Sends a request without any effect to another node, to find out whether the link works.
+    /// Sends a request without any effect over each connection to another node.
     ///
     /// # Errors
-    /// The error of the call.
+    /// A call failed. An error that shows a broken connection comes before any other.
     async fn probe(&self, node: NodeId, timeout: Duration) -> Result<(), LinkError>;
 }
 

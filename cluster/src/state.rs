@@ -9,7 +9,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 use zajil_model::lease::holder::LeaseHolder;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
-use zajil_model::placement::reach::{Reach, Role};
+use zajil_model::placement::reach::Role;
 use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::Mono;
 
@@ -145,12 +145,12 @@ impl ClusterState {
         } else {
             Role::Spare
         };
-        let unreached = self.reach.lock().unreached.clone();
+        let reach = self.reach.lock().report(self.me(), role);
         Member {
             node: self.config.node,
             link: self.config.link,
             api: self.config.api,
-            reach: Some(Reach { role, unreached }),
+            reach: Some(reach),
         }
     }
 

@@ -112,6 +112,7 @@ requests! {
     batch::order::request::PlaceOrder,
     batch::order::wait::AwaitOrder,
     engine::shards::probe::Probe,
+    engine::shards::probe::ProbeBulk,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

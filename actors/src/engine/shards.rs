@@ -18,7 +18,7 @@ use crate::runtime::duties::{self, Duty as _};
 use crate::runtime::shard_router::encode;
 use crate::runtime::shard_router::ownership_store::own_lease;
 use accept_shard::AcceptShard;
-use probe::Probe;
+use probe::{Probe, ProbeBulk};
 
 pub(crate) mod accept_shard;
 pub(crate) mod probe;
@@ -200,7 +200,13 @@ impl ShardHost for EngineShards {
 
     async fn probe(&self, node: NodeId, timeout: Duration) -> Result<(), LinkError> {
         let router = &self.0.0.node.shard_router;
-        router.send(node, &Probe {}, timeout).await.map(drop)
+        let control = router.send(node, &Probe {}, timeout);
+        let bulk = router.send(node, &ProbeBulk {}, timeout);
+        let (control, bulk) = futures_util::future::join(control, bulk).await;
+        let errors = control.err().into_iter().chain(bulk.err());
+        errors
+            .max_by_key(LinkError::is_disconnected)
+            .map_or(Ok(()), Err)
     }
 }
 

@@ -14,8 +14,8 @@ use zajil_model::time::Mono;
 use crate::link::DEAD_AFTER;
 use crate::state::ClusterState;
 
-/// Time limit of a probe. A dead connection ends before it, so a probe that has been sent and runs
-/// into the limit has only found a busy node.
+/// Time limit of a probe. A dead connection and an attempt to connect both end before it, so a
+/// probe that runs into the limit has only found a busy node.
 const PROBE_TIMEOUT: Duration = DEAD_AFTER.saturating_add(Duration::from_secs(2));
 
 /// Time limit for writing the member row. After a cut, many nodes write to its partition at once.

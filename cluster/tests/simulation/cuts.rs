@@ -2,6 +2,7 @@
 //! while the cut lasts.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rand::Rng as _;
@@ -242,6 +243,16 @@ async fn stalls_shorter_than_a_lease_make_no_node_step_aside() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn busy_links_make_no_node_step_aside() {
+    let mut cluster = Nemesis::at_rest(3).await;
+
+    cluster.world.network.is_busy.store(true, Ordering::Relaxed);
+    cluster.pass(seconds(60)).await;
+
+    assert!(!has_any_stepped_aside(&cluster));
+}
+
+#[tokio::test(start_paused = true)]
 async fn short_cuts_move_nothing() {
     let mut cluster = Nemesis::at_rest(3).await;
 
@@ -288,7 +299,7 @@ async fn no_node_steps_aside_beside_the_previous_version() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whole_cluster_only_reads_the_members_every_five_seconds() {
+async fn reports_cost_no_requests_while_no_link_is_cut() {
     let mut cluster = Nemesis::at_rest(3).await;
     cluster.world.store.state.lock().member_requests = 0;
 

@@ -22,6 +22,8 @@ const RESEND_AFTER: Duration = Duration::from_secs(1);
 pub(crate) struct Network {
     pub(crate) nodes: Mutex<BTreeMap<NodeId, Endpoint>>,
     pub(crate) cuts: Mutex<Cuts>,
+    /// Whether every probe runs into its time limit, although the connections work.
+    pub(crate) is_busy: AtomicBool,
     pub(crate) loses_offers: AtomicBool,
     /// Whether all nodes can read whole groups.
     pub(crate) is_upgraded: AtomicBool,

@@ -287,7 +287,12 @@ impl ShardHost for Worker {
         next.cluster.accept_group(group, handover).await.ok()
     }
 
-    async fn probe(&self, node: NodeId, _timeout: Duration) -> Result<(), LinkError> {
+    async fn probe(&self, node: NodeId, timeout: Duration) -> Result<(), LinkError> {
+        if self.network.is_busy.load(Ordering::Relaxed) {
+            sleep(timeout).await;
+            let outcome = RequestOutcome::NotExecuted;
+            return Err(LinkError::DeadlineExceeded { outcome });
+        }
         if self.network.probe(self.node(), node).await {
             return Ok(());
         }

@@ -23,6 +23,9 @@ pub struct Reach {
     pub role: Role,
     /// The live nodes that it cannot reach. It reaches all others.
     pub unreached: BTreeSet<NodeId>,
+    /// The nodes that report that they cannot reach it. This echo shows that the node still works.
+    /// A node that hangs may go on renewing its lease, because renewals have their own thread.
+    pub unreached_by: BTreeSet<NodeId>,
 }
 
 /// Whether a node owns groups, or could own some.
@@ -74,7 +77,8 @@ pub fn cuts(nodes: &LiveNodes) -> BTreeSet<Cut> {
 ///
 /// Only nodes that renew their leases and can own groups may stay. Of these, the largest set stays
 /// whose nodes all reach each other in both directions. In a tie, the set with the most present
-/// owners stays, and then the one with the lowest numbers.
+/// owners stays, and then the one with the lowest numbers. No node makes way for one whose report
+/// does not show the cut yet, because that node may hang, and would then take no groups.
 pub fn who_steps_aside(nodes: &LiveNodes) -> BTreeMap<NodeId, BTreeSet<NodeId>> {
     let cuts = cuts(nodes);
     if cuts.is_empty() || nodes.values().any(|node| node.reach.is_none()) {
@@ -90,7 +94,7 @@ pub fn who_steps_aside(nodes: &LiveNodes) -> BTreeMap<NodeId, BTreeSet<NodeId>> 
     let mut aside = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
     for cut in &cuts {
         for (node, other) in [(cut.from, cut.to), (cut.to, cut.from)] {
-            if staying.contains(&other) {
+            if staying.contains(&other) && nodes[&other].knows_of_cut(node) {
                 aside.entry(node).or_default().insert(other);
             }
         }
@@ -101,5 +105,11 @@ pub fn who_steps_aside(nodes: &LiveNodes) -> BTreeMap<NodeId, BTreeSet<NodeId>> 
 impl LiveNode {
     pub fn role(&self) -> Option<Role> {
         self.reach.as_ref().map(|reach| reach.role)
+    }
+
+    fn knows_of_cut(&self, other: NodeId) -> bool {
+        self.reach.as_ref().is_some_and(|reach| {
+            reach.unreached.contains(&other) || reach.unreached_by.contains(&other)
+        })
     }
 }

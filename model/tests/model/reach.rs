@@ -11,10 +11,12 @@ mod timing;
 /// Returns the owners 1 to `count`. The first node of each cut does not reach the second.
 fn owners(count: u64, cuts: &[(u64, u64)]) -> LiveNodes {
     let owner = |node: u64| {
-        let cuts = cuts.iter().filter(|(from, _)| *from == node);
+        let outward = cuts.iter().filter(|(from, _)| *from == node);
+        let inward = cuts.iter().filter(|(_, to)| *to == node);
         let reach = Reach {
             role: Role::Owner,
-            unreached: cuts.map(|(_, to)| NodeId(*to)).collect(),
+            unreached: outward.map(|(_, to)| NodeId(*to)).collect(),
+            unreached_by: inward.map(|(from, _)| NodeId(*from)).collect(),
         };
         let live = LiveNode {
             incarnation: Incarnation(1),
@@ -91,6 +93,17 @@ fn nodes_that_cannot_own_make_way_for_one_that_can() {
     let nodes = with_role(owners(3, &[(3, 1), (3, 2)]), 1, Role::Unable);
 
     assert_eq!(aside(&with_role(nodes, 2, Role::Unable)), [1, 2]);
+}
+
+#[test]
+fn nobody_makes_way_for_a_node_that_hangs() {
+    let mut nodes = owners(2, &[(2, 1)]);
+    assert_eq!(aside(&nodes), [2]);
+
+    let reach = node(&mut nodes, 1).reach.as_mut().unwrap();
+    reach.unreached_by.clear();
+
+    assert!(aside(&nodes).is_empty());
 }
 
 #[test]

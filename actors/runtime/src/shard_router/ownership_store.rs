@@ -414,6 +414,7 @@ mod tests {
         let reach = Reach {
             role: Role::Aside,
             unreached: [NodeId(2)].into(),
+            unreached_by: [NodeId(3)].into(),
         };
 
         let new = MEMBERS.row((), node).put(&member(Some(reach))).value;

@@ -1,4 +1,4 @@
-//! Request with which a node finds out whether it reaches another one.
+//! Requests with which a node finds out whether it reaches another one.
 
 use crate::engine::Engine;
 use crate::runtime::shard_router::owner_request;
@@ -9,6 +9,19 @@ owner_request!(
 
     #[number(352)]
     #[retry(Always)]
+    async fn execute(self, _engine: &Engine) -> bool {
+        true
+    }
+);
+
+owner_request!(
+    /// Like [`Probe`], over the other connection. A firewall may block only new connections, so an
+    /// open one says nothing about one that was closed for being idle.
+    pub struct ProbeBulk {}
+
+    #[number(353)]
+    #[retry(Always)]
+    #[traffic(Bulk)]
     async fn execute(self, _engine: &Engine) -> bool {
         true
     }

@@ -37,13 +37,18 @@ class Client:
         call = Call("POST", f"/integration/v1{path}", body, headers, TIMEOUT)
         return await self._repeat(purpose, call)
 
+    async def control(self, path: str) -> Json:
+        """Pauses or cancels a campaign. Repeating that is safe without an idempotency key."""
+        call = Call("POST", f"/integration/v1{path}", b"{}", self.key)
+        return await self._repeat("control", call)
+
     async def upload(self, path: str, rows: str) -> Json:
         headers = {**self.key, "Content-Type": "text/csv"}
         call = Call("POST", f"/integration/v1{path}", rows.encode(), headers, PATIENCE)
         return await self._repeat("campaign", call)
 
     async def operate(self, method: str, path: str, document: Json) -> Json:
-        """Calls the Dashboard API, whose requests no single node has to count."""
+        """Calls the Dashboard API with the operator token."""
         body = json.dumps(document).encode()
         call = Call(method, f"/api/v1/dashboard{path}", body, self.token)
         return await self._repeat("operator", call)

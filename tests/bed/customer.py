@@ -65,7 +65,7 @@ class Customer:
     async def stop_target(self, verb: str) -> None:
         """Pauses or cancels a running campaign, and starts another one for the next fault."""
         campaign, began_at = self.targets.pop(verb), time.time()
-        await self.client.operate("POST", f"/batches/{campaign.id}/{verb}", {})
+        await self.client.control(f"/batches/{campaign.id}/{verb}")
         self.recorder.add(Control(began_at, verb, campaign.tag, stored_at=time.time()))
         if verb == "pause":
             self.unfinished.append(campaign)

@@ -101,6 +101,13 @@ class Unready(Entry):
 
 
 @dataclass(frozen=True)
+class Aside(Entry):
+    """A node reports that it has given up its shards, because it is cut off."""
+
+    node: int
+
+
+@dataclass(frozen=True)
 class Counted(Entry):
     """By how much the counters of all nodes have grown since the last entry of this kind."""
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from balancer import REQUESTS
 from customer import Customer
-from ledger import Counted
+from ledger import Aside, Counted
 from meta import Meta
 from plan import NODES, NUMBERS, address_of
 from wire import Call, send
@@ -28,6 +28,7 @@ SHARDS = 1024
 MIN_SHARE = 336
 
 COUNTERS = ("zajil_cql_requests_total", "zajil_lease_lost_total", "zajil_shard_takes_total")
+OWNED, CUT_OFF = GAUGES = ("zajil_shards_owned", "zajil_cluster_cut_off")
 
 
 class Monitor:
@@ -41,7 +42,10 @@ class Monitor:
         while True:
             pages = await asyncio.gather(*map(self._read_metrics, NODES))
             self._record_growth({node: page for node, page in zip(NODES, pages) if page})
-            shares = [page["zajil_shards_owned"] for page in pages]
+            for node, page in zip(NODES, pages):
+                if page[CUT_OFF]:
+                    self.client.recorder.add(Aside(time.time(), node))
+            shares = [page[OWNED] for page in pages]
             self.file.write_text(", ".join(self._problems(shares)) or "well")
             await asyncio.sleep(INTERVAL)
 
@@ -50,7 +54,7 @@ class Monitor:
         call = Call("GET", "/metrics", headers=self.client.token, timeout=INTERVAL)
         response, sums = await send(address_of(node), 8081, call), Counter[str]()
         for line in response.text.splitlines() if response else []:
-            if line.startswith((*COUNTERS, "zajil_shards_owned")):
+            if line.startswith(COUNTERS + GAUGES):
                 name, _, value = line.rpartition(" ")
                 sums[name.partition("{")[0]] += int(float(value))
         return sums

@@ -9,6 +9,7 @@ from fault import faults_of
 from figures import describe
 from ledger import (
     Accepted,
+    Aside,
     Campaign,
     Complete,
     Control,
@@ -47,6 +48,8 @@ PAUSED_ROW, CANCELLED_ROW = listed(6, "p2", "cancelled", 2), listed(8, "c2", "ca
 PAUSE = Control(101, "pause", "paused", stored_at=106)
 SERVED = Request(140, "single", False, 1, 201, 0.1)
 LATE_EVENT = Event(141, "message.delivered", "1")
+ASIDE = Aside(114, 3)
+SERVING_NUMBERS = [Sent(135, 1, number, number, SINGLE) for number in NUMBERS]
 
 CLEAN: list[Entry] = [
     *(Mark(100, CUT, "begin"), Mark(100, CUT, "applied"), Mark(145, CUT, "healed"), RECOVERED),
@@ -61,7 +64,7 @@ CLEAN: list[Entry] = [
     Event(121, "message.delivered", "7"),
     *(Request(112, "single", False, 2, 503, 1), SERVED),
     *(Unready(115, 3), Request(140, "receipt", True, 3, 503, 1)),
-    Complete(END),
+    *(ASIDE, *SERVING_NUMBERS, Complete(END)),
 ]
 
 
@@ -98,8 +101,8 @@ class ReportTest(unittest.TestCase):
 
     def test_messages_past_each_barrier_are_found(self) -> None:
         self.assert_finds(PAST_BARRIER, None, sent(117.1, "b", LONG))
-        self.assert_finds(PAST_BARRIER, None, sent(118.1, "p2", "paused"))
-        self.assert_finds(PAST_BARRIER, None, sent(114.1, "c2", "cancelled"))
+        self.assert_finds(PAST_BARRIER, None, sent(113.1, "p2", "paused"))
+        self.assert_finds(PAST_BARRIER, None, sent(113.1, "c2", "cancelled"))
 
     def test_message_within_the_limit_passes(self) -> None:
         delivered = replace(STOPPED_ROW, status="delivered")
@@ -111,6 +114,13 @@ class ReportTest(unittest.TestCase):
         self.assert_finds(OTHER, SERVED, replace(SERVED, took=6))
         self.assert_finds(OTHER, LATE_EVENT, replace(LATE_EVENT, at=146))
         self.assert_finds(OTHER, None, Refused(120, "/batches", ""))
+
+    def test_silent_number_is_found(self) -> None:
+        self.assert_finds(OTHER, SERVING_NUMBERS[5])
+
+    def test_one_node_must_step_aside(self) -> None:
+        self.assert_finds(OTHER, ASIDE)
+        self.assert_finds(OTHER, None, replace(ASIDE, node=2))
 
     def test_fault_without_a_pause_proves_nothing(self) -> None:
         self.assert_finds(OTHER, PAUSE)

@@ -5,8 +5,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fault import Fault, faults_of
-from ledger import Accepted, Campaign, Complete, Control, Event, Ledger, Listed, Refused, Sent, Stop
-from plan import LONG, MARKETING_CAP, SINGLE
+from ledger import (
+    Accepted,
+    Aside,
+    Campaign,
+    Complete,
+    Control,
+    Event,
+    Ledger,
+    Listed,
+    Refused,
+    Sent,
+    Stop,
+)
+from plan import LONG, MARKETING_CAP, NUMBERS, SINGLE
 
 # Seconds after which a barrier must hold: the 10 of P6, and two for storing it and for the way of a
 # message to Meta.
@@ -17,8 +29,8 @@ CUTS = ("node_cut_from_nodes", "node_one_way", "node_link_blocked")
 
 # The remaining nodes must serve in this many seconds before the end of a cut. A busy machine may
 # refuse a few requests, and answers the last ones only after the end.
-SERVING_TIME = 12
-MIN_SERVED_SHARE = 0.7
+SERVING_TIME = 15
+MIN_SERVED_SHARE = 0.8
 
 LOST, TWICE, PAST_BARRIER, OTHER = KINDS = ("lost", "twice", "past a barrier", "other")
 
@@ -96,6 +108,9 @@ def _twice(ledger: Ledger) -> Iterator[Violation]:
 def _past_barriers(ledger: Ledger) -> Iterator[Violation]:
     stops = {stop.person: stop.at for stop in ledger.of(Stop)}
     controls = {control.tag: control.stored_at for control in ledger.of(Control)}
+    # During a cut, the database works, so even a request that gets 503 must stop its campaign.
+    for cut in (fault for fault in faults_of(ledger) if fault.name in CUTS):
+        controls |= {control.tag: control.at for control in cut.ledger.of(Control)}
     for sent in ledger.of(Sent):
         raised_at = stops.get(sent.person) or controls.get(sent.tag)
         if raised_at and sent.at > raised_at + BARRIER_LIMIT:
@@ -136,12 +151,21 @@ def _problems_of(fault: Fault, ledger: Ledger) -> Iterator[str]:
     verbs = {control.verb for control in controls if 0 < sent[control.tag] < rows[control.tag]}
     if verbs != {"pause", "cancel"} or not fault.ledger.of(Stop):
         yield "a STOP, a pause or a cancellation is missing, or its campaign was not running"
-    if fault.name not in CUTS:
-        return
+    aside = {entry.node for entry in fault.ledger.of(Aside)}
+    if len(aside) != (1 if fault.name in CUTS else 0):
+        yield f"the nodes {sorted(aside)} have stepped aside"
+    if fault.name in CUTS:
+        yield from _lack_of_service(fault)
+
+
+def _lack_of_service(fault: Fault) -> Iterator[str]:
     begin = fault.healed - SERVING_TIME
+    last_seconds = fault.ledger.between(begin, fault.healed)
+    if silent := set(NUMBERS) - {sent.number for sent in last_seconds.of(Sent)}:
+        yield f"at the end of the cut, the numbers {sorted(silent)} sent nothing"
     requests = [one for one in fault.requests_to_remaining_nodes() if one.at >= begin]
     served = sum(one.has_succeeded and one.at + one.took < fault.healed for one in requests)
     if not requests or served < MIN_SERVED_SHARE * len(requests):
         yield f"at the end of the cut, only {served} of {len(requests)} requests succeeded"
-    if not fault.ledger.between(begin, fault.healed).of(Event):
+    if not last_seconds.of(Event):
         yield "at the end of the cut, the webhook got no event"

@@ -89,7 +89,7 @@ impl Engine {
         for (lease, response) in leases.iter().zip(join_all(asked).await) {
             match response {
                 Ok(()) => {}
-                Err(JoinError::UnknownVersion { .. }) => silent.push(*lease),
+                Err(JoinError::UnknownVersion { .. }) => silent.push(lease.clone()),
                 Err(error) => return Err(error),
             }
         }

@@ -118,7 +118,8 @@ async fn renewed_lease_is_distinguished_from_an_abandoned_one() {
     let left = rows.leases().await.unwrap();
     let gone = rows.find_live(&left).await.unwrap();
 
-    assert!(both.iter().any(|(member, _)| Some(*member) == living));
+    let living = living.unwrap();
+    assert!(both.iter().any(|(member, _)| *member == living));
     assert_eq!(both.len(), 2);
     let named: Vec<u64> = left.iter().map(|(member, _)| member.node.0).collect();
     assert_eq!((named, gone), (vec![1], None));

@@ -286,7 +286,7 @@ async fn node_waits_longer_after_each_relapse() {
 
 #[tokio::test(start_paused = true)]
 async fn no_node_steps_aside_beside_the_previous_version() {
-    let mut cluster = Nemesis::new(1, Variant::Whole);
+    let cluster = Nemesis::new(1, Variant::Whole);
     cluster.world.store.state.lock().earlier = BTreeSet::from([NodeId(2)]);
     let mut cluster = cluster.settle(3).await;
 

@@ -418,7 +418,7 @@ fn shards_of_a_silent_draining_node_are_checked_every_second() {
     cluster.silent.insert(NodeId(1));
     let silent = cluster.plan(2, &mut ShardPlanner::default(), at(0));
 
-    assert_eq!(heard.recheck_after, None);
+    assert_eq!(heard.recheck_after, Some(STABLE_FOR));
     assert_eq!(silent.recheck_after, Some(RECHECK_INTERVAL));
 }
 

@@ -347,6 +347,18 @@ groups:
           description: The numbers in these shards will soon stop accepting and sending messages. The node's `/readyz` shows the database's error.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsstalled"
 
+      # A node repeats the reads that it needs for sending, so the alert lasts while they fail. The
+      # second condition finds a node that has counted before its first scrape.
+      - alert: ZajilDataMissing
+        expr: |
+          increase(zajil_cql_missing_data_total[10m]) > 0
+          or (zajil_cql_missing_data_total > 0 unless zajil_cql_missing_data_total offset 10m)
+        labels: { severity: page }
+        annotations:
+          summary: "Node {{ $labels.instance }} needs stored messages or changes that are missing in the database."
+          description: The affected queues or shards have stopped. Search the log for `is missing in the database`, and repair the database.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildatamissing"
+
       - alert: ZajilInterruptedWritesStalled
         expr: zajil_cql_interrupted_writes_stalled > 0
         for: 5m
@@ -416,6 +428,15 @@ groups:
           summary: Some WhatsApp numbers can neither accept nor send messages, because no node is responsible for them.
           description: "No node owns {{ $value }} of the 1,024 shards (groups of numbers). Run `zajil cluster status`, and read `/readyz` on each node."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsunowned"
+
+      - alert: ZajilNodesCannotConnect
+        expr: zajil_link_unreachable{job="zajil"} > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot connect to node {{ $labels.peer }} at {{ $labels.address }} (TCP), although both are running."
+          description: One of the two nodes leaves its WhatsApp numbers to the others, and fails the requests that it still gets. Check the firewall and the network between them, and run `zajil cluster status`.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodescannotconnect"
 
       - alert: ZajilNodesDisagree
         expr: count(count_values("view", zajil_cluster_view_hash{job="zajil"})) > 1

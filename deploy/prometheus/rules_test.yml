@@ -755,6 +755,27 @@ tests:
     alert_rule_test:
       - { eval_time: 10m, alertname: ZajilShardsStalled, exp_alerts: [] }
 
+  - name: ZajilDataMissing fires for one read
+    interval: 1m
+    input_series:
+      - { series: 'zajil_cql_missing_data_total{instance="a"}', values: 0x15 1x10 }
+    alert_rule_test:
+      - eval_time: 18m
+        alertname: ZajilDataMissing
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a }
+            exp_annotations:
+              summary: Node a needs stored messages or changes that are missing in the database.
+              description: The affected queues or shards have stopped. Search the log for `is missing in the database`, and repair the database.
+              runbook_url: docs/ALERTS.md#zajildatamissing
+
+  - name: ZajilDataMissing is silent after the data is back
+    interval: 1m
+    input_series:
+      - { series: 'zajil_cql_missing_data_total{instance="a"}', values: 0+1x5 5x20 }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: ZajilDataMissing, exp_alerts: [] }
+
   - name: ZajilInterruptedWritesStalled fires after five minutes
     interval: 1m
     input_series:
@@ -844,6 +865,28 @@ tests:
     alert_rule_test:
       - { eval_time: 1m, alertname: ZajilShardsUnowned, exp_alerts: [] }
       - { eval_time: 3m, alertname: ZajilShardsUnowned, exp_alerts: [] }
+
+  - name: ZajilNodesCannotConnect names both nodes and the port
+    interval: 1m
+    input_series:
+      - { series: 'zajil_link_unreachable{job="zajil",instance="a",peer="3",address="10.0.0.3:7947"}', values: 1x10 }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ZajilNodesCannotConnect
+        exp_alerts:
+          - exp_labels: { severity: page, job: zajil, instance: a, peer: "3", address: "10.0.0.3:7947" }
+            exp_annotations:
+              summary: Node a cannot connect to node 3 at 10.0.0.3:7947 (TCP), although both are running.
+              description: One of the two nodes leaves its WhatsApp numbers to the others, and fails the requests that it still gets. Check the firewall and the network between them, and run `zajil cluster status`.
+              runbook_url: docs/ALERTS.md#zajilnodescannotconnect
+
+  - name: ZajilNodesCannotConnect is silent after a short cut
+    interval: 1m
+    input_series:
+      - { series: 'zajil_link_unreachable{job="zajil",instance="a",peer="3",address="10.0.0.3:7947"}', values: 0 1 0x10 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: ZajilNodesCannotConnect, exp_alerts: [] }
+      - { eval_time: 3m, alertname: ZajilNodesCannotConnect, exp_alerts: [] }
 
   - name: ZajilNodesDisagree fires after two minutes
     interval: 1m

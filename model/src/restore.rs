@@ -16,6 +16,7 @@ use crate::message::{Chunk, Message};
 use crate::time::Timestamp;
 
 pub mod earlier;
+pub mod missing;
 
 /// The source of a carry-over that is complete when the node knows all that the old store knows.
 pub const OUTCOMES_SOURCE: &str = "outcomes";

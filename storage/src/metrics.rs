@@ -55,6 +55,9 @@ zajil_model::metric_names! {
     gauge CQL_STALLED = "zajil_cql_stalled_shards",
         "Shards (groups of WhatsApp numbers) whose database requests have been failing for more \
          than 10 seconds.";
+    counter CQL_MISSING = "zajil_cql_missing_data_total",
+        "Reads that found stored messages or changes missing in the cluster's database. Zajil \
+         repeats the reads that it needs for sending. Failed requests and timeouts do not count.";
     gauge CQL_INTERRUPTED = "zajil_cql_interrupted_writes_stalled",
         "The value is 1 while this node cannot finish database writes that a stopped node left \
          incomplete, and 0 otherwise.";
@@ -137,12 +140,17 @@ pub fn cql_flushed(took: Duration) {
     histogram!(FLUSH).record(took);
 }
 
+pub fn cql_missing() {
+    counter!(CQL_MISSING).increment(1);
+}
+
 pub fn cql_retried() {
     counter!(CQL_RETRIED).increment(1);
 }
 
 pub fn describe_cql() {
     counter!(CQL_RETRIED).increment(0);
+    counter!(CQL_MISSING).increment(0);
     counter!(CQL_REPLAYED).increment(0);
     for what in ["rows", "shard"] {
         counter!(CQL_UNKNOWN, "what" => what).increment(0);

@@ -301,7 +301,7 @@ impl BatchSource<'_> {
                     .extend((deleted > 0).then_some((batch, deleted)));
                 break;
             };
-            if !self.cursor.pass(&record) {
+            if !self.cursor.pass(&record) || record.message().is_lost() {
                 continue;
             }
             // If the no had come first in the list, this message would not exist.

@@ -108,6 +108,9 @@ impl Batches {
     }
 
     fn copy_of(&self, plan: &RetryPlan, record: &MessageRecord) -> Option<CopiedRow> {
+        if record.message().is_lost() {
+            return None;
+        }
         // Check again: a failed message may have been delivered meanwhile.
         self.due_at(plan, &record.state)?;
         // The original of an older retry's row is searched when its copy is sent.

@@ -7,6 +7,7 @@ use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::rows::{Kept, Personal, RowGroup, TypedTable, encode};
 use zajil_model::id::Shard;
 use zajil_model::lifecycle::Outcome;
+use zajil_model::restore::missing::MissingData;
 use zajil_model::restore::{OUTCOMES_SOURCE, RestoreHold};
 use zajil_model::time::Timestamp;
 use zajil_storage::transfer::{
@@ -54,6 +55,15 @@ pub const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> = Typed
     Personal::No,
 )
 .prefixed("carried");
+
+/// What `zajil restore hold` has written off in a database.
+pub const WRITTEN_OFF: TypedTable<(), (), MissingData> = TypedTable::new(
+    Table::Meta,
+    "data that a snapshot lacks",
+    Kept::Until("the restore is released"),
+    Personal::No,
+)
+.prefixed("written off");
 
 /// The outcomes since the restore. A channel repeats the receipts of the outage as soon as the node
 /// runs, and the log ignores those whose messages only the carry-over brings.
@@ -109,7 +119,8 @@ impl Instances {
 
     #[boxed]
     pub async fn end_hold(&self) -> Result<(), EngineError> {
-        let marks = [backup_time_row_key(), held_row_key()].map(RowWrite::delete);
+        let written_off = WRITTEN_OFF.row((), ()).key;
+        let marks = [written_off, backup_time_row_key(), held_row_key()].map(RowWrite::delete);
         self.node.store.write(marks.into()).await?;
         self.resume_sending().await
     }

@@ -229,6 +229,7 @@ const BOOKKEEPING: &[Declaration] = &[
     feed::shards::FOUND.declaration,
     instance::restore_hold::CARRIED_OVER.declaration,
     instance::restore_hold::REPORTS.declaration,
+    instance::restore_hold::WRITTEN_OFF.declaration,
     instance::uptime::UPTIME.declaration,
     key_quota::actor::RESERVATIONS.declaration,
     restore::rows::BASE.declaration,

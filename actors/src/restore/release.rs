@@ -8,6 +8,7 @@ use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::message::{Purpose, Queue};
 use zajil_model::problem;
+use zajil_model::restore::missing::MissingData;
 use zajil_model::restore::{Fate, RestoreHold, Tally};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, MessageRecord};
@@ -16,6 +17,7 @@ use zajil_tasks::boxed;
 use super::{Restore, RestoreError, rows};
 use crate::batch::restore::RestoreStep;
 use crate::batch::{BatchRecord, part_state};
+use crate::instance::restore_hold::WRITTEN_OFF;
 use crate::instance::settle::Unsettled;
 use crate::opt_outs::SuppressionSet;
 use crate::runtime::EngineError;
@@ -28,6 +30,8 @@ pub struct ReleasePlan {
     pub batches: BTreeMap<BatchId, UnconfirmedBatch>,
     /// Unsettled messages that no opt-out or erasure stops.
     pub waiting: usize,
+    /// `None` unless the data comes from a snapshot of a database.
+    pub missing: Option<MissingData>,
     /// Their recipients, and whether the release writes to them. Ten million take 300 MB.
     recipients: FxHashMap<u64, bool>,
     /// Whether the rows of a queue were due. Sending hours are too slow to ask for each row.
@@ -117,6 +121,10 @@ impl Restore {
             );
         }
         if let Some(hold) = self.instances.restore_hold().await? {
+            if self.is_in_database() && !hold.is_import {
+                let written_off = WRITTEN_OFF.row((), ()).get(&*self.node.store).await?;
+                plan.missing = Some(written_off.unwrap_or_default());
+            }
             for work in self.node.store.backlogs().await? {
                 if let Some(batch) = work.queue.batch()
                     && part_state(&*self.node.store, batch, work.instance)

@@ -9,8 +9,8 @@ use zajil_actors::runtime::EngineError;
 use zajil_contract::operations::{
     Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverOutcomes, CarryOverPart,
     CarryOverRequests, ConfirmRestoredBatch, CreateBackup, FormerStates, HeldMessages, ListWaiting,
-    NoteSource, Noted, PreviewRestore, ReleasePlan, ReleaseRestore, Released, RestorePreview,
-    UnconfirmedBatch, UnknownLimit, Waiting,
+    MissingInSnapshot, NoteSource, Noted, PreviewRestore, ReleasePlan, ReleaseRestore, Released,
+    RestorePreview, UnconfirmedBatch, UnknownLimit, Waiting,
 };
 use zajil_contract::route::Route;
 use zajil_contract::time::optional_time;
@@ -220,5 +220,9 @@ fn show_plan(plan: &restore::ReleasePlan, unknown_limits: Vec<UnknownLimit>) -> 
         tally: plan.tally,
         batches: plan.batches.values().map(show).collect(),
         unknown_limits,
+        missing: plan.missing.map(|counts| MissingInSnapshot {
+            counts,
+            warnings: counts.warnings(),
+        }),
     }
 }

@@ -115,6 +115,17 @@ impl ShardRow {
             next,
         })
     }
+
+    /// Returns the row without an owner, so that the next owner gets an epoch above `stored`. Only
+    /// for a restored database, in which no node runs, and whose logs may be newer than this row.
+    #[must_use]
+    pub fn restored_above(&self, stored: Epoch) -> Self {
+        Self {
+            owner: None,
+            epoch: self.epoch.max(stored).next(),
+            next: None,
+        }
+    }
 }
 
 /// Defines which chunks (records of accepted messages) in the log of a shard are valid. In a former

@@ -1,6 +1,7 @@
 //! `zajil restore`: restores a backup into a data folder, and allows sending afterwards.
 
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -26,6 +27,8 @@ use crate::runtime::build_runtime;
 use crate::{left_out, telemetry};
 
 mod carry_over;
+#[cfg(feature = "cluster")]
+mod database;
 pub mod old_store;
 mod release;
 
@@ -52,7 +55,7 @@ pub enum RestoreAction {
     ///
     /// Nodes then send nothing until you run `zajil restore release`. The command also deletes the
     /// sessions of linked phones, because their encryption keys are out of date, so you must pair
-    /// the phones again.
+    /// the phones again. In a database, it also writes off the data that the snapshot lacks.
     Hold,
     /// Update a restored node with the changes that were made after the backup. The node must be
     /// running.
@@ -112,21 +115,35 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
     let config = Config::read(settings)?;
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-    let store: Arc<dyn Store> = match &config.shared {
+    match &config.shared {
         #[cfg(not(feature = "cluster"))]
-        Some(_) => return Err(crate::left_out::LeftOut::Cluster.into()),
+        Some(_) => Err(crate::left_out::LeftOut::Cluster.into()),
         #[cfg(feature = "cluster")]
-        Some(shared) => super::export::database::open(&config, shared, &clock)?,
-        None => Arc::new(open_folder(&config, Arc::clone(&clock))?),
-    };
-    run_client(async {
-        check_nodes_stopped(&StoredOwnership::new(store.clone(), Arc::clone(&clock))).await?;
-        store.write(restore_marks(clock.now())).await?;
-        store.close().await?;
-        output::print_line(&format!("the store is marked as restored\n{ON_HOLD}"));
-        output::print_line(&what_is_missing(None, &[]));
-        Ok(())
-    })
+        Some(shared) => {
+            let store = super::export::database::open(&config, shared, &clock)?;
+            let recovery = database::recover(&store, &clock);
+            run_client(mark(store.clone(), &clock, Box::pin(recovery)))
+        }
+        None => {
+            let store = Arc::new(open_folder(&config, Arc::clone(&clock))?);
+            run_client(mark(store, &clock, Box::pin(async { Ok(()) })))
+        }
+    }
+}
+
+/// `recovery` runs only after sending is on hold.
+async fn mark(
+    store: Arc<dyn Store>,
+    clock: &Arc<dyn Clock>,
+    recovery: Pin<Box<dyn Future<Output = Result<()>> + '_>>,
+) -> Result<()> {
+    check_nodes_stopped(&StoredOwnership::new(store.clone(), Arc::clone(clock))).await?;
+    store.write(restore_marks(clock.now())).await?;
+    recovery.await?;
+    store.close().await?;
+    output::print_line(&format!("the store is marked as restored\n{ON_HOLD}"));
+    output::print_line(&what_is_missing(None, &[]));
+    Ok(())
 }
 
 fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String {

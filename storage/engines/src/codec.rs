@@ -150,6 +150,14 @@ pub(crate) fn encode_single(record: Record) -> Encoded {
     encoded
 }
 
+/// Returns a payload without effect, which takes the place of a missing record in a replay. The
+/// flags of that record are lost, so this one ends its append, and the records before it count.
+pub(crate) fn encode_gap(is_first: bool) -> Vec<u8> {
+    let mut payload = encode_record(Record::Rows(Vec::new())).payload;
+    payload[0] = if is_first { FIRST | LAST } else { LAST };
+    payload
+}
+
 fn framed(record: Record, kind: u8, body: &[u8]) -> Encoded {
     let mut payload = Vec::with_capacity(2 + body.len());
     payload.extend([0, kind]);

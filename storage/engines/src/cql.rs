@@ -31,6 +31,7 @@ mod lifetime;
 mod log_clock;
 mod log_table;
 mod merge;
+mod missing;
 mod open_groups;
 mod person_index;
 mod queries;
@@ -58,6 +59,7 @@ mod tls;
 mod writer;
 
 pub use config::{CqlConfig, CqlOpenError, Credentials, IfMissing, Timeouts, Unreachable};
+pub use group::RecoveredGroup;
 pub use log_clock::LogClock;
 pub use source::KeyspaceContents;
 pub use tls::{ClientCertificate, TlsConfig, TlsError};
@@ -149,7 +151,8 @@ impl CqlStore {
         let (own, inner) = (handle.clone(), handle.clone());
         own.spawn_boxed(async move {
             // `open` waits for this result.
-            sender.send(Self::connect(config, inner).await).ok();
+            let connected = Box::pin(Self::connect(config, inner)).await;
+            sender.send(connected).ok();
         });
         let shared = connected
             .recv()

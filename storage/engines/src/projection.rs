@@ -36,7 +36,11 @@ mod indexed_map;
 pub(crate) mod key;
 mod list;
 pub(crate) mod load;
+#[cfg(feature = "cql")]
+pub(crate) mod lost_chunks;
 mod memory;
+#[cfg(feature = "cql")]
+mod mend;
 mod overlay;
 mod pending_cancel;
 mod pending_feed;

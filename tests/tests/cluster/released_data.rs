@@ -12,7 +12,7 @@ use zajil_tests::program::Program;
 use zajil_tests::released::data::StoredData;
 use zajil_tests::released::{data_folder, read_text};
 
-mod tables;
+pub(crate) mod tables;
 
 async fn check_tables(version: &str) -> Result<()> {
     let cql = Cql::shared(&format!("tables of {version}")).await;

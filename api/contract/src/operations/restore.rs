@@ -8,6 +8,7 @@ pub use zajil_model::restore::CarriedOver;
 use zajil_model::restore::Tally;
 pub use zajil_model::restore::earlier::Waiting;
 use zajil_model::restore::earlier::{FormerBatch, FormerState, WaitingPage};
+use zajil_model::restore::missing::MissingData;
 use zajil_model::suppression::OptOutRequest;
 
 use crate::time::ApiTime;
@@ -44,6 +45,17 @@ pub struct ReleasePlan {
     /// Empty after a carry-over from the old folder.
     #[serde(default)]
     pub unknown_limits: Vec<UnknownLimit>,
+    /// Only after a restore from a snapshot of a database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing: Option<MissingInSnapshot>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MissingInSnapshot {
+    #[serde(flatten)]
+    pub counts: MissingData,
+    /// Explain the counts, and name what may be missing without a trace.
+    pub warnings: Vec<String>,
 }
 
 /// A limit whose count lacks what was sent after the backup.

@@ -187,6 +187,9 @@ fn question(state: &RestorePreview, resend: bool) -> Option<String> {
 }
 
 fn warn(plan: &ReleasePlan, has_settled: bool) {
+    for warning in plan.missing.iter().flat_map(|missing| &missing.warnings) {
+        output::warning(warning);
+    }
     for limit in &plan.unknown_limits {
         output::warning(&limit.message);
     }

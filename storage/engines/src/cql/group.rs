@@ -17,6 +17,9 @@ use super::shared_requests::Urgency;
 mod acquire;
 mod earlier;
 mod flush;
+mod recover;
+
+pub use recover::RecoveredGroup;
 
 #[derive(derive_more::Debug)]
 #[debug("OpenGroup({})", context.group)]

@@ -15,7 +15,9 @@ use super::context::{GroupContext, stored_number};
 use super::group_head::GroupHead;
 use super::log_clock::{hour, shard_of};
 use super::log_table::{self, LogRecord};
+use super::missing;
 use super::shared_requests::Urgency;
+use crate::codec;
 use crate::codec::varint::{self, Reader};
 use crate::projection::key;
 
@@ -39,6 +41,14 @@ pub(super) struct LogWrite {
     pub(super) at: i64,
     pub(super) ttl: i32,
     pub(super) urgency: Urgency,
+}
+
+/// The valid records after the last flush, in the order of their writes.
+#[derive(Debug, Default)]
+pub(super) struct Tail {
+    pub(super) records: Vec<LogRecord>,
+    /// Positions of the chunks that the database lacks. Their records have no effect.
+    pub(super) missing: Vec<u64>,
 }
 
 /// Writes records of one hour, and retries until they are durable.
@@ -67,23 +77,31 @@ pub(super) async fn write(
         .map(drop)
 }
 
-/// Reads the valid records after the last flush, in the order of their writes. `only` leaves out
-/// the records of other shards.
+/// Reads the records of a [`Tail`] that lacks nothing. `only` leaves out those of other shards.
 pub(super) async fn tail(
     context: &GroupContext,
     head: &GroupHead,
     only: Option<Shard>,
 ) -> Result<Vec<LogRecord>, StoreError> {
-    let (group, first) = (context.group, hour(head.flushed_to).max(head.floor));
-    let hours = first..=hour(head.log_ceiling.id(group.first()));
-    let starts = hours.map(|hour| ((stored_number(group), hour), head.flushed_to));
-    let starts = BTreeMap::from_iter(starts);
-    let mut rows = read(context, starts).await?;
+    let tail = tail_with_gaps(context, head, only).await?;
+    match tail.missing.first() {
+        Some(lsn) => Err(missing::chunk(*lsn)),
+        None => Ok(tail.records),
+    }
+}
+
+pub(super) async fn tail_with_gaps(
+    context: &GroupContext,
+    head: &GroupHead,
+    only: Option<Shard>,
+) -> Result<Tail, StoreError> {
+    let mut rows = rows(context, head).await?;
     rows.retain(|row| {
         MessageId::new(row.lsn).is_some_and(|lsn| !head.seals.is_fenced(row.epoch, lsn))
     });
-    if group.is_single() {
-        return Ok(rows);
+    if context.group.is_single() {
+        let (records, missing) = (rows, Vec::new());
+        return Ok(Tail { records, missing });
     }
     let (mut writes, mut starts) = (Vec::new(), BTreeMap::new());
     for row in &rows {
@@ -93,9 +111,21 @@ pub(super) async fn tail(
             let partition = (shard_of(chunk.lsn).number() as i16, hour(chunk.lsn));
             starts.entry(partition).or_insert(chunk.lsn);
         }
-        writes.push(records);
+        writes.push((row.epoch, records));
     }
-    with_chunks(head, writes, read(context, starts).await?)
+    Ok(with_chunks(head, writes, read(context, starts).await?))
+}
+
+/// Reads the rows between the last flush and the ceiling, including those that a seal excludes.
+pub(super) async fn rows(
+    context: &GroupContext,
+    head: &GroupHead,
+) -> Result<Vec<LogRecord>, StoreError> {
+    let (group, first) = (context.group, hour(head.flushed_to).max(head.floor));
+    let hours = first..=hour(head.log_ceiling.id(group.first()));
+    let starts = hours.map(|hour| ((stored_number(group), hour), head.flushed_to));
+    let starts = BTreeMap::from_iter(starts);
+    read(context, starts).await
 }
 
 /// Reads partitions, each from a position on.
@@ -108,34 +138,42 @@ async fn read(
     Ok(parts.await?.into_iter().flatten().collect())
 }
 
-/// Puts the chunks into the records that refer to them. If a chunk of the very last write is
+/// Puts the chunks into the records that refer to them. If a chunk of an owner's very last write is
 /// missing, a crash has interrupted that write. It was never acknowledged, so it is left out, and
 /// the seal will exclude it.
 fn with_chunks(
     head: &GroupHead,
-    writes: Vec<Vec<LogRecord>>,
+    writes: Vec<(Epoch, Vec<LogRecord>)>,
     chunks: Vec<LogRecord>,
-) -> Result<Vec<LogRecord>, StoreError> {
+) -> Tail {
     let mut chunks = BTreeMap::from_iter(chunks.into_iter().map(|row| (row.lsn, row.payload)));
-    let (mut tail, count) = (Vec::new(), writes.len());
-    for (number, mut records) in (1..).zip(writes) {
-        for record in records
-            .iter_mut()
-            .filter(|record| record.payload.is_empty())
-        {
-            let is_sealed = head.seals.is_fenced(record.epoch, key::highest());
-            record.payload = match chunks.remove(&record.lsn) {
-                Some(chunk) => chunk,
-                None if number == count && !is_sealed => return Ok(tail),
-                None => {
-                    let detail = format!("no record {}", record.lsn);
-                    return Err(StoreError::corrupt("log", detail));
-                }
-            };
+    let (mut tail, mut writes) = (Tail::default(), writes.into_iter().peekable());
+    while let Some((epoch, records)) = writes.next() {
+        let is_last = writes.peek().is_none_or(|(next, _)| *next != epoch);
+        let is_sealed = head.seals.is_fenced(epoch, key::highest());
+        let lacks =
+            |record: &LogRecord| record.payload.is_empty() && !chunks.contains_key(&record.lsn);
+        if is_last && !is_sealed && records.iter().any(lacks) {
+            continue;
         }
-        tail.append(&mut records);
+        for mut record in records {
+            if record.payload.is_empty() {
+                let chunk = chunks.remove(&record.lsn);
+                record.payload = chunk.unwrap_or_else(|| tail.add_gap(&record));
+            }
+            tail.records.push(record);
+        }
     }
-    Ok(tail)
+    tail
+}
+
+impl Tail {
+    /// Notes that the chunk of the next record is missing, and returns what replaces it.
+    fn add_gap(&mut self, record: &LogRecord) -> Vec<u8> {
+        self.missing.push(record.lsn);
+        let commit = |record: &LogRecord| (shard_of(record.lsn), record.at);
+        codec::encode_gap(self.records.last().map(commit) != Some(commit(record)))
+    }
 }
 
 /// Returns the position and the value of a row. The position is that of its highest record.
@@ -151,7 +189,7 @@ fn encode(records: &[NewRecord]) -> (u64, Vec<u8>) {
 }
 
 /// Returns the records of a row. Chunks have no payload yet.
-fn decode(row: &LogRecord) -> Result<Vec<LogRecord>, StoreError> {
+pub(super) fn decode(row: &LogRecord) -> Result<Vec<LogRecord>, StoreError> {
     let mut reader = Reader::versioned("log of a group", VERSION, &row.payload)?;
     let mut records = Vec::new();
     while !reader.is_empty() {
@@ -179,19 +217,25 @@ mod tests {
         }
     }
 
-    /// Replays two writes, which have their chunks at the positions 10 and 20.
-    fn replayed(head: &GroupHead, stored_chunks: &[u8]) -> Option<Vec<u8>> {
-        let write = |first: u8| {
+    /// Replays two writes, which have their chunks at the positions 10 and 20. Returns the
+    /// positions of the records that count, and of the missing ones.
+    fn replayed(head: &GroupHead, second: Epoch, stored_chunks: &[u8]) -> [Vec<u64>; 2] {
+        let write = |epoch, first: u8| {
             let (lsn, value) = encode(&[first, first + 1].map(|lsn| NewRecord {
                 lsn: lsn.into(),
                 payload: vec![lsn],
                 is_chunk: lsn == first,
             }));
-            decode(&row(lsn, value)).unwrap()
+            (epoch, decode(&row(lsn, value)).unwrap())
         };
         let chunks = stored_chunks.iter().map(|&lsn| row(lsn.into(), vec![lsn]));
-        let tail = with_chunks(head, vec![write(10), write(20)], chunks.collect());
-        Some(tail.ok()?.iter().map(|record| record.payload[0]).collect())
+        let writes = vec![write(Epoch(1), 10), write(second, 20)];
+        let Tail {
+            mut records,
+            missing,
+        } = with_chunks(head, writes, chunks.collect());
+        records.retain(|record| record.payload == [record.lsn as u8]);
+        [records.iter().map(|record| record.lsn).collect(), missing]
     }
 
     #[test]
@@ -199,10 +243,15 @@ mod tests {
         let (open, mut sealed) = (GroupHead::default(), GroupHead::default());
         let last = MessageId::new(21).map(|lsn| (Epoch(1), lsn));
         sealed.seals.seal_below(Epoch(2), last);
+        let (same, next) = (Epoch(1), Epoch(2));
 
-        assert_eq!(replayed(&open, &[10, 20, 30]), Some(vec![10, 11, 20, 21]));
-        assert_eq!(replayed(&open, &[10]), Some(vec![10, 11]));
-        assert_eq!(replayed(&open, &[20]), None);
-        assert_eq!(replayed(&sealed, &[10]), None);
+        assert_eq!(
+            replayed(&open, same, &[10, 20, 30]),
+            [vec![10, 11, 20, 21], vec![]]
+        );
+        assert_eq!(replayed(&open, same, &[10]), [vec![10, 11], vec![]]);
+        assert_eq!(replayed(&open, next, &[20]), [vec![20, 21], vec![]]);
+        assert_eq!(replayed(&open, same, &[20]), [vec![11, 20, 21], vec![10]]);
+        assert_eq!(replayed(&sealed, same, &[10]), [vec![10, 11, 21], vec![20]]);
     }
 }

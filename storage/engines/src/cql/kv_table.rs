@@ -168,21 +168,11 @@ impl CqlKv {
     }
 
     fn get_stored(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let ShardContext {
-            shard,
-            db,
-            handle,
-            lifetime,
-        } = &self.context;
         if self.is_blank.load(Ordering::Acquire) {
             return Ok(None);
         }
-        let values = (shard.number() as i16, number(space), key);
-        let read = retry_until_success(lifetime, "read a key", move || async move {
-            db.read_first::<(Vec<u8>,)>(&db.statements.kv.get, values)
-                .await
-        });
-        Ok(handle.block_on(read)?.map(|(value,)| value))
+        let context = &self.context;
+        context.handle.block_on(read_key(context, space, key))
     }
 
     fn scan_stored(
@@ -243,6 +233,20 @@ impl CqlKv {
         }
         Ok(())
     }
+}
+
+pub(super) async fn read_key(
+    context: &ShardContext,
+    space: KvSpace,
+    key: &[u8],
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let ShardContext { db, lifetime, .. } = context;
+    let values = (context.shard.number() as i16, number(space), key);
+    let read = retry_until_success(lifetime, "read a key", move || async move {
+        db.read_first::<(Vec<u8>,)>(&db.statements.kv.get, values)
+            .await
+    });
+    Ok(read.await?.map(|(value,)| value))
 }
 
 impl Kv for CqlKv {

@@ -16,6 +16,7 @@ use super::db::CqlDatabase;
 use super::either_values::EitherValues;
 use super::group_log::LogWrite;
 use super::log_clock::{hour, shard_of};
+use super::missing;
 use super::retry::retry_until_success;
 use super::row_table::ROW_OVERHEAD;
 use super::shared_requests::PlainRequest;
@@ -25,6 +26,9 @@ use crate::projection::key::PERIOD_DAYS;
 
 /// Page size of a replay. Flushes limit how many bytes it can find.
 const PAGE_SIZE: usize = 256;
+
+/// Maximum number of positions that one request asks for. ScyllaDB refuses more than 100.
+const POSITIONS_PER_READ: usize = 64;
 
 /// Upper limit for what the database adds to a payload. A row of the log has three values.
 const LOG_ROW_OVERHEAD: usize = 3 * ROW_OVERHEAD;
@@ -142,13 +146,42 @@ impl ChunkSource for CqlChunkSource {
             ..
         } = &self.0;
         let read = retry_until_success(lifetime, "read the log", move || read_one(db, lsn));
-        let payload = handle.block_on(read)?;
-        let missing = |detail: String| StoreError::corrupt("log", detail);
-        let payload = payload.ok_or_else(|| missing(format!("no record {lsn}")))?;
+        let payload = handle.block_on(read)?.ok_or_else(|| missing::chunk(lsn))?;
         match codec::decode(&payload)? {
             (_, Record::Accept(chunk)) => Ok(chunk),
-            _ => Err(missing(format!("no chunk at {lsn}"))),
+            _ => Err(StoreError::corrupt("log", format!("no chunk at {lsn}"))),
         }
+    }
+}
+
+impl CqlChunkSource {
+    /// Returns those of some positions that have no record. Reads no bodies.
+    pub(super) fn missing(&self, mut lsns: Vec<u64>) -> Result<Vec<u64>, StoreError> {
+        let ShardContext {
+            shard,
+            db,
+            handle,
+            lifetime,
+        } = &self.0;
+        lsns.sort_unstable();
+        let hours = lsns.chunk_by(|lsn, next| hour(*lsn) == hour(*next));
+        let mut missing = Vec::new();
+        for part in hours.flat_map(|lsns| lsns.chunks(POSITIONS_PER_READ)) {
+            let read = retry_until_success(lifetime, "read the log", move || async move {
+                let wanted = Vec::from_iter(part.iter().map(|lsn| *lsn as i64));
+                let values = (shard.number() as i16, hour(part[0]) as i32, wanted);
+                let mut unseen = part.to_vec();
+                let visit = |(seen,): (i64,)| {
+                    unseen.retain(|lsn| *lsn != seen as u64);
+                    ControlFlow::Continue(())
+                };
+                db.scan(&db.statements.log.positions, PAGE_SIZE, values, visit)
+                    .await?;
+                Ok(unseen)
+            });
+            missing.extend(handle.block_on(read)?);
+        }
+        Ok(missing)
     }
 }
 

@@ -162,7 +162,9 @@ impl CqlInner {
     /// Records the result of an attempt to open a group.
     fn record_opening(&self, group: ShardGroup, begun: Mono, error: Option<&StoreError>) {
         let mut failed = self.failed_openings.lock();
-        let Some(StoreError::Io { reason, .. }) = error else {
+        let Some(StoreError::Io { reason, .. } | StoreError::Corrupt { detail: reason, .. }) =
+            error
+        else {
             failed.remove(&group);
             return;
         };

@@ -16,6 +16,7 @@ use super::context::{GroupContext, ShardContext, stored_number};
 use super::either_values::EitherValues;
 use super::group_head::{FlushRecord, StoredHead};
 use super::kv_table::ShardChanges;
+use super::missing;
 use super::retry::retry_until_success;
 use super::row_table::{MAX_SHARED_BYTES, ROW_OVERHEAD};
 use super::statements::RequestKind;
@@ -112,22 +113,39 @@ pub(super) async fn apply_last(
     only: Option<Shard>,
 ) -> Result<(), StoreError> {
     let flush = stored.head.last_flush;
-    if flush.seq == 0 || flush.is_applied {
+    if flush.is_applied {
         return Ok(());
     }
-    let body = match flush.parts {
-        0 => stored.redo.clone(),
-        _ => read_parts(context, flush).await?,
-    };
-    let Some(body) = body else { return Ok(()) };
     let mut writes = Vec::new();
-    for (shard, encoded) in split(context.group, &body)? {
-        if only.is_none_or(|only| only == shard) {
-            let (context, changes) = (context.of(shard), decode(encoded)?);
-            writes.push(async move { apply(&context, flush.at, &changes).await });
-        }
+    for (shard, changes) in last_changes(context, stored, only).await? {
+        let context = context.of(shard);
+        writes.push(async move { apply(&context, flush.at, &changes).await });
     }
     try_join_all(writes).await.map(drop)
+}
+
+/// Returns the changes of each shard in the last flush of a head.
+pub(super) async fn last_changes(
+    context: &GroupContext,
+    stored: &StoredHead,
+    only: Option<Shard>,
+) -> Result<Vec<(Shard, KvChanges)>, StoreError> {
+    let flush = stored.head.last_flush;
+    let body = match (flush.seq, flush.parts) {
+        (0, _) => None,
+        (_, 0) => stored.redo.clone(),
+        _ => read_parts(context, flush).await?,
+    };
+    let Some(body) = body else {
+        return Ok(Vec::new());
+    };
+    let mut shards = Vec::new();
+    for (shard, encoded) in split(context.group, &body)? {
+        if only.is_none_or(|only| only == shard) {
+            shards.push((shard, decode(encoded)?));
+        }
+    }
+    Ok(shards)
 }
 
 /// Splits a flush into parts. Returns an empty list if the flush fits into the row of the head.
@@ -173,9 +191,11 @@ async fn read_parts(
 ) -> Result<Option<Vec<u8>>, StoreError> {
     let GroupContext { db, lifetime, .. } = context;
     let values = (stored_number(context.group), slot(redo.seq));
-    let parts = retry_until_success(lifetime, "read a flush", move || async move {
+    let (parts, is_replaced) = retry_until_success(lifetime, "read a flush", move || async move {
         let mut parts: BTreeMap<i32, Vec<u8>> = BTreeMap::new();
+        let mut is_replaced = false;
         let visit = |(index, seq, body): (i32, i64, Vec<u8>)| {
+            is_replaced |= seq as u64 > redo.seq;
             if seq as u64 == redo.seq {
                 parts.insert(index, body);
             }
@@ -183,11 +203,15 @@ async fn read_parts(
         };
         db.scan(&db.statements.shards.parts, 8, values, visit)
             .await?;
-        Ok(parts)
+        Ok((parts, is_replaced))
     })
     .await?;
     if parts.len() < redo.parts as usize {
-        return Ok(None);
+        if is_replaced {
+            return Ok(None);
+        }
+        let what = format!("a part of the last flush of {}", context.group);
+        return Err(missing::report("flush", what));
     }
     Ok(Some(
         parts

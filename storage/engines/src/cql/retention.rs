@@ -160,7 +160,7 @@ async fn drop_hours(
 
 /// Waits until a request of the group has failed for a while, and returns the report about it.
 /// Retention does not wait until such a request succeeds, because it may be repeated for days.
-async fn wait_stalled(lifetime: &GroupLifetime) -> String {
+pub(super) async fn wait_stalled(lifetime: &GroupLifetime) -> String {
     loop {
         if let Some(problem) = lifetime.stalled() {
             return problem;

@@ -16,7 +16,10 @@ use super::schema::Copies;
 use super::silent_servers::{AvoidSilentServers, SilentServers};
 
 /// Maximum number of rows in a page of a scan: some hundred KiB.
-const PAGE_ROWS: i32 = 256;
+///
+/// Cassandra reads the partitions of an `IN` one after the other, unless the statement has a
+/// `LIMIT` that fits into the page. So every read of several partitions has such a limit.
+pub(super) const PAGE_ROWS: i32 = 256;
 
 /// Time after which another server gets the same request, because the first one may be frozen.
 /// Healthy servers respond in a tenth of this time. Overloaded servers get at most twice as many
@@ -212,6 +215,8 @@ statements! {
              VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ? AND TTL ?",
         read_record: Read =
             "SELECT body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn = ?",
+        positions: Read =
+            "SELECT lsn FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn IN ?",
         read_from: Scan =
             "SELECT lsn, epoch, at, body FROM KEYSPACE.log \
              WHERE shard = ? AND bucket = ? AND lsn >= ?",
@@ -223,7 +228,7 @@ statements! {
 
     ShardStatements {
         row: Serial = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
-        epochs: Read = "SELECT epoch FROM KEYSPACE.shards WHERE shard IN ?",
+        epochs: Read = "SELECT epoch FROM KEYSPACE.shards WHERE shard IN ? LIMIT ?",
         row_quorum: Read = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
         insert: Conditional =
             "INSERT INTO KEYSPACE.shards (epoch, seq, head, shard) VALUES (?, ?, ?, ?) \
@@ -276,7 +281,7 @@ statements! {
             "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?",
         range_of_many: Scan =
             "SELECT part, sort, value FROM KEYSPACE.rows \
-             WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ?",
+             WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ? LIMIT ?",
         get_serial: Serial =
             "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
         scan_up: Scan = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?",

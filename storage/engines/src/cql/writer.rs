@@ -233,7 +233,10 @@ async fn write_log(
 
 /// Assigns positions to records of these shards, and raises the ceiling if necessary. Records of
 /// different shards share their ticks, so that the log of a busy group does not outrun the clock.
-async fn allocate_lsns(open: &OpenGroup, shards: &[Shard]) -> Result<Vec<u64>, StoreError> {
+pub(super) async fn allocate_lsns(
+    open: &OpenGroup,
+    shards: &[Shard],
+) -> Result<Vec<u64>, StoreError> {
     let (mut counts, mut places) = (BTreeMap::new(), Vec::new());
     for shard in shards {
         let count = counts.entry(*shard).or_insert(0);

@@ -17,7 +17,7 @@ const TABLES: [(&str, &str); 7] = [
     ("intents", "state"),
 ];
 
-pub(super) async fn save(config: &ClusterConfig) -> Result<String> {
+pub(crate) async fn save(config: &ClusterConfig) -> Result<String> {
     let session = connect(config).await?;
     session.use_keyspace(config.keyspace(), false).await?;
     let mut statements = Vec::new();
@@ -47,6 +47,18 @@ pub(super) async fn load(config: &ClusterConfig, statements: &str) -> Result<()>
     session.query_unpaged(create, ()).await?;
     session.use_keyspace(keyspace, false).await?;
     for statement in statements.lines() {
+        session.query_unpaged(statement, ()).await?;
+    }
+    Ok(())
+}
+
+/// Replaces the rows of a table by those that it has in the result of [`save`].
+pub(crate) async fn replace(config: &ClusterConfig, table: &str, statements: &str) -> Result<()> {
+    let session = connect(config).await?;
+    session.use_keyspace(config.keyspace(), false).await?;
+    let (truncate, insert) = (format!("TRUNCATE {table}"), format!("INSERT INTO {table} "));
+    session.query_unpaged(truncate, ()).await?;
+    for statement in statements.lines().filter(|line| line.starts_with(&insert)) {
         session.query_unpaged(statement, ()).await?;
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use futures_util::FutureExt as _;
-use zajil_model::id::{Epoch, MessageId, SHARD_BITS, Tick};
+use zajil_model::id::{Epoch, MessageId, Tick};
 use zajil_model::shard_group::ShardGroup;
 use zajil_storage::{ShardOpened, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all};
@@ -43,28 +43,30 @@ impl OpenGroup {
         if acquired.stored.head.awaits_merge() {
             acquired = Box::pin(earlier::merge(node, &context, acquired.stored)).await?;
         }
-        Box::pin(Self::open(node, context, acquired)).await
+        Box::pin(Self::open(node, context, acquired, None)).await
     }
 
-    /// Reads, seals and replays the log of a group whose head this node has acquired.
+    /// Reads, seals and replays the log of a group whose head this node has acquired. Only a
+    /// recovery has read the tail of the log already.
     pub(super) async fn open(
         node: &OpenContext,
         context: GroupContext,
         acquired: AcquiredHead,
+        read_tail: Option<Vec<LogRecord>>,
     ) -> Result<(Self, ShardOpened), StoreError> {
         let AcquiredHead { previous, stored } = acquired;
         let (group, epoch) = (context.group, stored.epoch);
         let is_sealed = previous.is_all_flushed(group);
         let tail = async {
-            if is_sealed {
-                return Ok(Vec::new());
+            if is_sealed || read_tail.is_some() {
+                return Ok(read_tail.unwrap_or_default());
             }
             group_log::tail(&context, &previous, None).await
         };
         let (tail, ()) = tokio::try_join!(tail, redo_log::apply_last(&context, &stored, None))?;
         // The clock of the last owner may be ahead of the clock of this node. To replace rows of
         // that owner, writes of this node need later timestamps.
-        let flushed_at = Tick(previous.flushed_to >> SHARD_BITS).time().as_micros();
+        let flushed_at = previous.flushed_rows_at();
         let written_at = tail.iter().map(|record| record.at);
         node.db.observe_stamp(written_at.fold(flushed_at, i64::max));
         let head_writer = HeadWriter::new(stored);

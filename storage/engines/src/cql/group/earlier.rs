@@ -55,7 +55,7 @@ async fn retire(
     let context = node.of(ShardGroup::single(shard), Arc::clone(&whole.lifetime));
     let mark = |head: &mut GroupHead| head.is_merged = true;
     let acquired = node.acquire_head(&context, Some(epoch), &mark).await?;
-    let (single, opened) = Box::pin(OpenGroup::open(node, context, acquired)).await?;
+    let (single, opened) = Box::pin(OpenGroup::open(node, context, acquired, None)).await?;
     let single = Arc::new(single);
     single.flush().await?;
     let mut head = single.head_writer.current().await;

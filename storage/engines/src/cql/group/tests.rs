@@ -25,6 +25,7 @@ use crate::kv::{Kv as _, KvSpace, KvWrite};
 use crate::transfer::ExportPart as _;
 
 mod merge;
+mod recover;
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
@@ -46,6 +47,7 @@ fn groups_and_singles_move_without_loss() {
         silence_begins_with_the_last_outcome(&keyspace, whole(9)).await;
         late_chunk_revives_nothing(&stores, whole(10)).await;
         only_shards_with_work_are_loaded(&stores, whole(11)).await;
+        crash_moves_no_timestamp_ahead(&keyspace, whole(12)).await;
     });
 }
 
@@ -273,4 +275,20 @@ async fn slow_clock_overwrites_rows(keyspace: &TestKeyspace, old: &CqlStore, gro
         let behind = keyspace.store_behind(Duration::from_secs(3_600)).await;
         put(&behind, value).await;
     }
+}
+
+/// After a crash, the log is a minute ahead of the clock. Later owners must not write rows with
+/// that time, or the changes of other nodes would have no effect on them.
+async fn crash_moves_no_timestamp_ahead(keyspace: &TestKeyspace, group: ShardGroup) {
+    open(&keyspace.store().await, group).await;
+    let second = keyspace.store().await;
+    let epoch = open(&second, group).await.epoch;
+    accept(&second, group.first(), 0).await;
+    second.close_shard(group.first(), epoch).await.unwrap();
+
+    let third = keyspace.store().await;
+    open(&third, group).await;
+
+    let ahead = third.shared.db.stamp() - keyspace.db.clock.now().as_micros();
+    assert!(ahead < 1_000, "{ahead} µs");
 }

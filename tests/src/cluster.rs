@@ -26,6 +26,7 @@ use crate::whatsapp::WhatsApp;
 
 mod config;
 mod cql_proxy;
+mod roles;
 
 pub use config::ClusterConfig;
 pub use cql_proxy::CqlProxy;
@@ -138,6 +139,10 @@ impl ClusterBuilder {
             network: Some(network.clone()),
             ..self
         }
+    }
+
+    pub(crate) fn network(&self) -> Option<&Network> {
+        self.network.as_deref()
     }
 
     /// Gives one node another address for the database, such as that of a proxy.

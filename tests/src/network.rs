@@ -19,6 +19,7 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use crate::cql::Cql;
+use crate::tcp_proxy::{ProxyTarget, TcpProxy};
 
 mod cut;
 mod database_proxy;
@@ -66,6 +67,8 @@ pub struct Network {
     /// First three bytes of all addresses.
     subnet: [u8; 3],
     database_proxy: DatabaseProxy,
+    /// Proxies of the servers that were [exposed](Self::expose).
+    proxies: Mutex<Vec<TcpProxy>>,
     cuts: Mutex<Vec<Cut>>,
     _cleanup: Cleanup,
     _lock: File,
@@ -94,6 +97,7 @@ impl Network {
             name,
             subnet,
             database_proxy,
+            proxies: Mutex::default(),
             cuts: Mutex::default(),
             _cleanup: cleanup,
             _lock: lock,
@@ -110,6 +114,21 @@ impl Network {
     /// Returns the address of the scenario.
     pub fn scenario_address(&self) -> IpAddr {
         address(self.subnet, SWITCH).into()
+    }
+
+    /// Lets all hosts reach a server on the scenario's loopback, at the server's own address.
+    ///
+    /// # Errors
+    /// There is no free port, or `nft` refuses the rule.
+    pub async fn expose(&self, server: SocketAddr) -> Result<()> {
+        let switch = SocketAddr::new(self.scenario_address(), 0);
+        let proxy = TcpProxy::open(switch, ProxyTarget::Fixed(server)).await?;
+        let rule = cut::redirection(server, proxy.address());
+        self.proxies.lock().push(proxy);
+        for number in 1..=HOSTS {
+            nft(&namespace(&self.name, number), &rule).await?;
+        }
+        Ok(())
     }
 
     /// Adds a cut.

@@ -1,7 +1,7 @@
 //! HTTP server that receives webhooks on loopback. It can refuse them, not respond, or disconnect.
 
 use std::collections::{BTreeSet, HashMap};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,9 +76,13 @@ impl WebhookReceiver {
         })
     }
 
+    pub const fn address(&self) -> SocketAddr {
+        self.proxy.address()
+    }
+
     /// Returns the fields of a webhook that gets all events.
     pub fn webhook(&self) -> Value {
-        json!({ "url": format!("http://{}/hook", self.proxy.address()) })
+        json!({ "url": format!("http://{}/hook", self.address()) })
     }
 
     /// Sets the reaction to all further requests.

@@ -51,6 +51,9 @@ impl CloudCluster {
         let numbers = SPARE_NUMBERS + u32::try_from(paces.len())?;
         let mut cloud_api =
             CloudApi::start_as(Program::UnderTest, home.path(), script, numbers).await?;
+        if let Some(network) = builder.network() {
+            network.expose(cloud_api.graph_proxy.address()).await?;
+        }
         let builder = builder
             .paces(Vec::new())
             .with("cloud.base_url", cloud_api.base_url())

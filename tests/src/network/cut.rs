@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::net::{Ipv4Addr, SocketAddr};
 
+use super::HOSTS;
 use crate::cluster::{GOSSIP, LINK};
 
 /// Connection failure. Fields without a name are numbers of nodes.
@@ -12,6 +13,8 @@ pub enum Cut {
     Database(u8),
     /// All gossip between a node and the others.
     Gossip(u8),
+    /// All packets between a node and the others.
+    Peers(u8),
     /// All packets from the first node to the second one.
     OneWay(u8, u8),
     /// A percentage of the packets that a node receives from others.
@@ -61,11 +64,18 @@ impl DatabaseRoute {
     }
 }
 
+/// Returns a further rule for [`DatabaseRoute::rules`], which redirects another server to its proxy.
+pub(super) fn redirection(server: SocketAddr, proxy: SocketAddr) -> String {
+    let (host, port) = (server.ip(), server.port());
+    format!("add rule ip database output ip daddr {host} tcp dport {port} dnat to {proxy}\n")
+}
+
 impl Cut {
     /// One cut of each kind.
-    pub(super) const EACH: [Self; 4] = [
+    pub(super) const EACH: [Self; 5] = [
         Self::Database(1),
         Self::Gossip(1),
+        Self::Peers(1),
         Self::OneWay(2, 1),
         Self::Loss {
             node: 1,
@@ -90,6 +100,10 @@ impl Cut {
                 let from = (addresses.node)(of);
                 vec![format!("ip saddr {from} udp dport {GOSSIP} counter drop")]
             }
+            Self::Peers(of) => (1..=HOSTS)
+                .filter(|from| *from != node && [*from, node].contains(&of))
+                .flat_map(|from| Self::OneWay(from, node).input_rules(node, addresses))
+                .collect(),
             Self::OneWay(from, to) if to == node => {
                 vec![format!("ip saddr {} counter drop", (addresses.node)(from))]
             }
@@ -114,9 +128,11 @@ impl Cut {
             Self::Database(of) if of == node => {
                 vec![format!("ip daddr {host} tcp dport {port} counter drop")]
             }
-            Self::Database(_) | Self::Gossip(_) | Self::OneWay(..) | Self::Loss { .. } => {
-                Vec::new()
-            }
+            Self::Database(_)
+            | Self::Gossip(_)
+            | Self::Peers(_)
+            | Self::OneWay(..)
+            | Self::Loss { .. } => Vec::new(),
         }
     }
 }
@@ -176,8 +192,8 @@ mod tests {
         let listed = rules(1, &Cut::EACH, &addresses);
         let counted = listed.replace("counter drop", "counter packets 2 bytes 180 drop");
 
-        assert_eq!(listed.matches("counter drop").count(), 7);
-        assert_eq!(dropped(&counted), 14);
+        assert_eq!(listed.matches("counter drop").count(), 9);
+        assert_eq!(dropped(&counted), 18);
         assert_eq!(dropped(&rules(1, &[], &addresses)), 0);
     }
 

@@ -1,7 +1,7 @@
 //! Network failures in a cluster: partitions, packet loss, and late or repeated gossip.
 //!
-//! Only leases in the database decide which node owns a shard. So a node keeps its shards as long
-//! as it reaches the database. All nodes get requests during the failures.
+//! A node keeps its shards as long as it reaches the database, and the other nodes over the link.
+//! All nodes get requests during the failures. `node_cut.rs` has the barriers during a cut.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,16 +16,16 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::Cql;
 use zajil_tests::load::{self, Load};
 use zajil_tests::network::{Cut, Network};
-use zajil_tests::test_run::{seeded_rng, short_or_long};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::{millis, seconds, until};
 
 const NODES: [u8; 3] = [1, 2, 3];
 
-/// Longer than a lease is valid without renewal.
-const LONGER_THAN_A_LEASE: Duration = seconds(8);
-
 /// Time limit for gossip to notice a change, and for nodes to join again.
 const DETECTION_TIMEOUT: Duration = seconds(60);
+
+/// Time limit for a node to return after a cut. After several cuts, it waits for up to 4 minutes.
+const RETURN_TIMEOUT: Duration = seconds(300);
 
 /// Starts nodes in a simulated network.
 async fn on_a_network(test: &str) -> Result<(Arc<Network>, Cluster)> {
@@ -113,7 +113,7 @@ async fn check_guarantees(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long form: it takes minutes"]
-async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<()> {
+async fn lost_gossip_and_lost_packets_move_no_shard() -> Result<()> {
     let mut rng = seeded_rng("cluster_network, between nodes");
     let (network, cluster) = on_a_network("network between nodes").await?;
     let customers = Customers::start(&cluster, &mut rng);
@@ -134,16 +134,6 @@ async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<(
         assert_eq!(moves(&cluster).await, before, "shards moved without gossip");
         network.heal(Cut::Gossip(one)).await?;
 
-        for cut in [Cut::OneWay(one, other), Cut::OneWay(other, one)] {
-            network.cut(cut).await?;
-            tokio::time::sleep(LONGER_THAN_A_LEASE).await;
-            customers.await_successes(&[third], 10).await;
-            assert!(network.dropped().await? > 0, "nothing was cut");
-            assert_eq!(moves(&cluster).await, before, "shards moved after a cut");
-        }
-        network.heal(Cut::OneWay(other, one)).await?;
-        network.heal(Cut::OneWay(one, other)).await?;
-
         for node in NODES {
             network.cut(packet_loss(node)).await?;
         }
@@ -156,6 +146,43 @@ async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<(
             network.heal(packet_loss(node)).await?;
             await_dead(&cluster, node, 0).await;
         }
+    }
+    customers.await_successes(&NODES, 10).await;
+    customers.stop().await;
+    // No kill is recorded. So the checker accepts no repeated message.
+    check_guarantees(&cluster).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes"]
+async fn one_of_two_separated_nodes_gives_up_its_shards() -> Result<()> {
+    let mut rng = seeded_rng("cluster_network, two nodes");
+    let (network, cluster) = on_a_network("network two nodes").await?;
+    let customers = Customers::start(&cluster, &mut rng);
+    let mut order = NODES;
+
+    for directions in [1, 2] {
+        order.shuffle(&mut rng);
+        let [one, other, _] = order;
+        let cuts = &[Cut::OneWay(one, other), Cut::OneWay(other, one)][..directions];
+        customers.await_successes(&NODES, 20).await;
+
+        for cut in cuts {
+            network.cut(*cut).await?;
+        }
+        let aside = until("a node has no shards", DETECTION_TIMEOUT, async || {
+            let owned = cluster.owned_shards().await;
+            [one, other].into_iter().find(|node| owned[node] == 0)
+        })
+        .await;
+        cluster.await_aside(aside, DETECTION_TIMEOUT).await;
+        customers.await_successes(&others(aside), 20).await;
+
+        for cut in cuts {
+            network.heal(*cut).await?;
+        }
+        cluster.await_whole(RETURN_TIMEOUT).await;
     }
     customers.await_successes(&NODES, 10).await;
     customers.stop().await;
@@ -225,15 +252,16 @@ async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes"]
 async fn cuts_in_random_order_lose_nothing() -> Result<()> {
     let mut rng = seeded_rng("cluster_network, random cuts");
     let (network, mut cluster) = on_a_network("network random cuts").await?;
     let customers = Customers::start(&cluster, &mut rng);
 
-    for _ in 0..short_or_long(1, 4) {
+    for _ in 0..4 {
         customers.await_successes(&NODES, 20).await;
         cut_and_restore_all(&network, &mut cluster, &mut rng).await?;
-        cluster.await_balanced(DETECTION_TIMEOUT).await;
+        cluster.await_whole(RETURN_TIMEOUT).await;
     }
     customers.await_successes(&NODES, 20).await;
     customers.stop().await;
@@ -259,12 +287,12 @@ async fn cut_and_restore_all(
     cuts.shuffle(rng);
     for cut in &cuts {
         network.cut(*cut).await?;
-        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
+        tokio::time::sleep(seconds(2)).await;
     }
     cuts.shuffle(rng);
     for cut in &cuts {
         network.heal(*cut).await?;
-        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
+        tokio::time::sleep(seconds(2)).await;
     }
     allow_repeats_since(cluster, from);
     Ok(())

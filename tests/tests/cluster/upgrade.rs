@@ -3,10 +3,12 @@
 //! The nodes of a cluster are upgraded one by one under load. Repeated requests with an old
 //! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
 //! creates, pauses and resumes batches. A node that is still old can be started again.
-//! Messages of both versions stay findable by their recipient. The long form of the journey upgrades
-//! a cluster that uses the Cloud API.
+//! Messages of both versions stay findable by their recipient. A new and an old node are each cut
+//! off from the others during the upgrade, and one node right after it. The long form of the journey
+//! upgrades a cluster that uses the Cloud API.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -16,10 +18,12 @@ use zajil_tests::batches::{RecipientFile, with_batch_messages};
 use zajil_tests::checker::{self, Barrier, BarrierScope};
 use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
+use zajil_tests::cql::Cql;
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::http::RequestOptions;
 use zajil_tests::ledger::Frame;
 use zajil_tests::load::{Load, RunningLoad, phone_number};
+use zajil_tests::network::{Cut, Network};
 use zajil_tests::node::NodeOptions;
 use zajil_tests::operator::Pace;
 use zajil_tests::previous_version;
@@ -46,9 +50,9 @@ const SLOW: Pace = Pace::new(3.0, 1);
 /// Rate of the instances that send the batches, after the pauses.
 const FAST: Pace = Pace::new(200.0, 20);
 
-/// Maximum number of instances that are created until each node owns one. Their owners are random,
-/// and six instances are usually enough.
-const MAX_INSTANCES: u8 = 50;
+/// Duration of a cut between nodes of different versions. A node of a fully upgraded cluster would
+/// have stepped aside after 19 seconds at the latest.
+const MIXED_CUT: Duration = seconds(30);
 
 /// Repeats the request for a message, with its client reference as the idempotency key. Returns the
 /// ids in the response.
@@ -86,24 +90,6 @@ async fn assert_findable(cluster: &Cluster, messages: &[TextMessage], sent: &[Ve
 
 const fn next_node(node: u8) -> u8 {
     node % 3 + 1
-}
-
-/// Creates slow instances until each node owns one. Returns an instance of each node.
-async fn instance_of_each_node(cluster: &Cluster) -> Vec<u64> {
-    let settings = json!({ "address": cluster.whatsapp.address().to_string() });
-    let mut by_owner = BTreeMap::new();
-    for number in 0..MAX_INSTANCES {
-        let operator = cluster.node(next_node(number)).operator();
-        let name = format!("slow-{number}");
-        let id = operator
-            .create_simulator_instance(cluster.account.id, &name, SLOW, settings.clone())
-            .await;
-        by_owner.insert(cluster.owner(id).await, id);
-        if by_owner.len() == 3 {
-            return by_owner.into_values().collect();
-        }
-    }
-    panic!("only the nodes {:?} own an instance", by_owner.keys());
 }
 
 struct Batch {
@@ -157,7 +143,7 @@ async fn await_sends(cluster: &Cluster, batches: &[Batch], at: i64) {
 /// Pauses batches under load, resumes them and waits until they have finished. Records their pauses
 /// as barriers for the checker. Returns their recipients.
 async fn pause_and_finish_batches(cluster: &mut Cluster, load: &RunningLoad) -> BTreeSet<String> {
-    let instances = instance_of_each_node(cluster).await;
+    let instances = Vec::from_iter(cluster.instance_of_each_node(SLOW).await.into_values());
     let started_at = wall_micros();
     let mut batches = Vec::new();
     for (number, creator) in (0..BATCHES).zip([1, 2, 3].into_iter().cycle()) {
@@ -204,6 +190,37 @@ async fn pause_and_finish_batches(cluster: &mut Cluster, load: &RunningLoad) -> 
     recipients.flatten().collect()
 }
 
+/// Cuts a node off from the others while the cluster has both versions. The old version cannot say
+/// whom it reaches, so the node must keep its shards.
+async fn cut_mixed_cluster(network: &Network, cluster: &Cluster, node: u8) -> Result<()> {
+    let before = cluster.owned_shards().await;
+    network.cut(Cut::Peers(node)).await?;
+    tokio::time::sleep(MIXED_CUT).await;
+    assert!(network.dropped().await? > 0, "nothing was cut");
+    let reported = cluster.total("zajil_link_unreachable").await;
+    assert!(reported > 0.0, "no new node has noticed the cut");
+    assert_eq!(cluster.total("zajil_cluster_cut_off").await, 0.0);
+    assert_eq!(cluster.owned_shards().await, before, "shards moved");
+    network.heal(Cut::Peers(node)).await?;
+    cluster.await_whole(seconds(60)).await;
+    Ok(())
+}
+
+/// Cuts a node off when all nodes are new. The others must serve without it, with no restart.
+async fn cut_upgraded_cluster(
+    network: &Network,
+    cluster: &Cluster,
+    load: &RunningLoad,
+) -> Result<()> {
+    network.cut(Cut::Peers(1)).await?;
+    cluster.await_aside(1, seconds(60)).await;
+    load.await_successes(30, seconds(120)).await;
+    network.heal(Cut::Peers(1)).await?;
+    cluster.await_whole(seconds(90)).await;
+    load.await_successes(30, seconds(60)).await;
+    Ok(())
+}
+
 /// Asserts that WhatsApp showed one message to each of these recipients.
 fn assert_each_got_one(frames: &[Frame], recipients: &BTreeSet<String>) {
     let shown = frames.iter().filter(|frame| frame.shown);
@@ -223,8 +240,11 @@ fn assert_each_got_one(frames: &[Frame], recipients: &BTreeSet<String>) {
 async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> {
     previous_version::provide().await?;
     let mut rng = seeded_rng("cluster_upgrade");
+    let test = "cluster upgrade";
+    let cql = Cql::shared(test).await;
+    let network = Arc::new(Network::start(&cql).await?);
     let builder = ClusterBuilder::new().run_as(Program::Previous);
-    let mut cluster = builder.start("cluster upgrade").await?;
+    let mut cluster = builder.on_network(&network).start_on(cql, test).await?;
     let mut messages: Vec<_> = (0..20)
         .map(|n| TextMessage::to(&phone_number(900 + n), format!("before-{n}")))
         .collect();
@@ -248,6 +268,12 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         cluster.run_next(node, program);
         cluster.start(node).await?;
         cluster.await_balanced(seconds(60)).await;
+        // In these steps, the node that is cut off is the only one of its version.
+        match step {
+            0 => cut_mixed_cluster(&network, &cluster, 1).await?,
+            3 => cut_mixed_cluster(&network, &cluster, 3).await?,
+            _ => {}
+        }
         load.await_successes(30, seconds(60)).await;
         let message = TextMessage::to(&phone_number(950 + step as u32), format!("step-{step}"));
         sent.push(ids(&cluster
@@ -269,6 +295,7 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
             recipients = pause_and_finish_batches(&mut cluster, &load).await;
         }
     }
+    cut_upgraded_cluster(&network, &cluster, &load).await?;
     load.stop().await;
 
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);

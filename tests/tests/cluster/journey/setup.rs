@@ -163,18 +163,7 @@ impl Journey {
 
     /// Waits until every node is ready, owns its share of the shards, and can read messages.
     pub(super) async fn await_whole(&self) {
-        let cluster = self.cluster();
-        for node in NODES {
-            let what = format!("node {node} is ready and reads");
-            await_with_progress(&what, PATIENCE, async || {
-                let ready = cluster.node(node).get("/readyz").await;
-                let read = cluster.customer_at(node).get("/stats").await;
-                let statuses = [ready.status, read.status];
-                (statuses == [200; 2]).then_some(()).ok_or(statuses)
-            })
-            .await;
-        }
-        cluster.await_balanced(PATIENCE).await;
+        self.cluster().await_whole(PATIENCE).await;
     }
 
     /// Sets the marketing cap and the webhook, and waits until the daily limit is known.

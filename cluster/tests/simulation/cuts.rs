@@ -114,8 +114,8 @@ impl Nemesis {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn cut_off_node_steps_aside_and_returns() {
+#[test]
+fn cut_off_node_steps_aside_and_returns() {
     let cases = [
         (Cuts::around(1, 3), [2, 3]),
         (Cuts::around(1, 3).with_gossip(), [2, 3]),
@@ -124,10 +124,12 @@ async fn cut_off_node_steps_aside_and_returns() {
         (Cuts::one_way(3, 2).with_gossip(), [1, 2]),
     ];
     for (cuts, staying) in cases {
-        let mut cluster = Nemesis::at_rest(3).await;
+        simulate(async {
+            let mut cluster = Nemesis::at_rest(3).await;
 
-        assert_eq!(cluster.endure(cuts).await, staying);
-        assert!(cluster.heal(RETURN_AFTER).await > RETURN_AFTER);
+            assert_eq!(cluster.endure(cuts).await, staying);
+            assert!(cluster.heal(RETURN_AFTER).await > RETURN_AFTER);
+        });
     }
 }
 
@@ -210,20 +212,22 @@ async fn store_outage_does_not_bring_a_cut_off_node_back() {
     assert_eq!(take_moves(&cluster), 0);
 }
 
-#[tokio::test(start_paused = true)]
-async fn deaths_and_restarts_make_no_node_step_aside() {
+#[test]
+fn deaths_and_restarts_make_no_node_step_aside() {
     for (nodes, dying) in [(2, 1), (3, 2), (7, 4)] {
-        for down in [1, 5, 7, 9, 14].map(seconds) {
-            let mut cluster = Nemesis::at_rest(nodes).await;
+        for down in (1..=16).map(seconds) {
+            simulate(async {
+                let mut cluster = Nemesis::at_rest(nodes).await;
 
-            for node in (1..=dying).map(NodeId) {
-                cluster.world.nodes[&node].kill.cancel();
-            }
-            cluster.pass(down).await;
-            (1..=dying).for_each(|node| cluster.start(NodeId(node)));
-            cluster.pass(seconds(20)).await;
+                for node in (1..=dying).map(NodeId) {
+                    cluster.world.nodes[&node].kill.cancel();
+                }
+                cluster.pass(down).await;
+                (1..=dying).for_each(|node| cluster.start(NodeId(node)));
+                cluster.pass(seconds(20)).await;
 
-            assert!(!has_any_stepped_aside(&cluster), "{nodes} nodes, {down:?}");
+                assert!(!has_any_stepped_aside(&cluster), "{nodes} nodes, {down:?}");
+            });
         }
     }
 }

@@ -113,7 +113,7 @@ async fn send_through(cluster: &Cluster, nodes: &[u8], instances: &[u64]) -> BTr
     for node in nodes {
         let customer = cluster.customer_at(*node);
         for instance in instances {
-            let text = format!("through node {node} at {}", wall_micros());
+            let text = format!("through-{node}-at-{}", wall_micros());
             let message = TextMessage::to(&phone_number(FIRST_PROBE + u32::from(*node)), text);
             let sending = customer.send_idempotently(*instance, &message);
             let response = tokio::time::timeout(PATIENCE, sending).await;

@@ -12,6 +12,10 @@ use crate::clock_watch::is_set_back;
 use crate::pace::{MAX_RATE, Per};
 use crate::time::Timestamp;
 
+mod lead;
+
+pub use lead::RowLead;
+
 /// How late a row may be taken for its slot, and again how much later it may be submitted. A row that
 /// is later uses up the next slot too.
 pub const GRACE: Duration = Duration::from_millis(500);
@@ -136,9 +140,13 @@ impl PartPacer {
         if !self.rate.may_make_up() {
             self.skip_to(now - GRACE);
         }
+        Some(self.next_at()).filter(|at| *at > now)
+    }
+
+    /// Returns the time of the first own slot that is not used, which may have passed.
+    pub fn next_at(&self) -> Timestamp {
         let micros = (self.next as f64 * self.rate.batch.slot_seconds() * 1e6) as u64;
-        let at = self.first_at + Duration::from_micros(micros.next_multiple_of(GROUP_MICROS));
-        (at > now).then_some(at)
+        self.first_at + Duration::from_micros(micros.next_multiple_of(GROUP_MICROS))
     }
 
     pub fn take(&mut self, now: Timestamp) {

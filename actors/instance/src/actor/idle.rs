@@ -29,6 +29,7 @@ impl InstanceState {
             }
         };
         sooner(self.outbox.times_out_at());
+        sooner(self.outbox.releases_at());
         sooner(self.places.wakes_at());
         sooner(self.outbox.lost_answers().probes_at());
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));

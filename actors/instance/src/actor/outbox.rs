@@ -48,6 +48,10 @@ pub(super) struct PreparedMessage {
     pub(super) attempt: u8,
     /// When it was counted towards the daily cap.
     pub(super) counted_at: Timestamp,
+    /// The slot of a row whose batch has a rate. It has passed for any other message.
+    pub(super) not_before: Mono,
+    /// How much earlier such a row was taken, because the store is slow.
+    pub(super) lead: Duration,
     /// How many messages of higher lanes were put ahead of it.
     pub(super) times_passed: usize,
 }
@@ -72,6 +76,8 @@ pub(super) struct Outbox {
     /// Messages whose attempts are being recorded.
     recording: LaneCounts,
     prepared: PreparedQueue,
+    /// Rows whose attempts have become durable before their slots, oldest first.
+    early: PreparedQueue,
     /// Until when only messages with high priority are sent, because callbacks back up.
     braked_until: Option<Mono>,
     flights: InFlightMessages,
@@ -87,6 +93,7 @@ impl Outbox {
             channel_rate: None,
             recording: LaneCounts::default(),
             prepared: PreparedQueue::default(),
+            early: PreparedQueue::default(),
             braked_until: None,
             flights: InFlightMessages::default(),
             blocked_until: None,
@@ -225,7 +232,8 @@ impl Outbox {
 
     /// Number of messages in this lane or a higher one that are prepared or being recorded.
     fn waiting(&self, lane: Lane) -> usize {
-        self.prepared.counts().down_to(lane) + self.recording.down_to(lane)
+        let all = [self.prepared.counts(), self.early.counts(), &self.recording];
+        all.iter().map(|counts| counts.down_to(lane)).sum()
     }
 
     /// Number of messages that are prepared or in flight.
@@ -338,13 +346,29 @@ impl Outbox {
     pub(super) fn free_unused(&mut self) {
         if !self.has_next() {
             self.prepared.free_unused();
+            self.early.free_unused();
             self.flights.free_unused();
         }
     }
 
     /// Adds a message whose attempt is durable.
-    pub(super) fn add(&mut self, prepared: PreparedMessage, claims: &OpenClaims) {
-        self.prepared.add(prepared, self.max_passes(claims));
+    pub(super) fn add(&mut self, prepared: PreparedMessage, mono: Mono, claims: &OpenClaims) {
+        if prepared.not_before > mono {
+            self.early.add(prepared, 0);
+        } else {
+            self.prepared.add(prepared, self.max_passes(claims));
+        }
+    }
+
+    /// Lets the early rows whose slots have come join the other prepared messages.
+    pub(super) fn release_early(&mut self, mono: Mono, claims: &OpenClaims) {
+        while let Some(row) = self.early.remove(&|row| row.not_before <= mono) {
+            self.add(row, mono, claims);
+        }
+    }
+
+    pub(super) fn releases_at(&self) -> Option<Mono> {
+        self.early.first_slot()
     }
 
     /// Returns the next message to submit now, if there is one.
@@ -440,7 +464,8 @@ impl Outbox {
         &mut self,
         selects: impl Fn(&PreparedMessage) -> bool,
     ) -> Option<PreparedMessage> {
-        self.prepared.remove(&selects)
+        let prepared = self.prepared.remove(&selects);
+        prepared.or_else(|| self.early.remove(&selects))
     }
 
     /// Removes an expired message that is prepared.

@@ -120,6 +120,11 @@ impl Places {
         }
     }
 
+    /// Returns how long a message has lately waited for its counts, one after the other.
+    fn answer_time(&self) -> Duration {
+        self.0.iter().map(|places| places.answer_time).sum()
+    }
+
     pub(super) fn wakes_at(&self) -> Option<Mono> {
         self.0
             .iter()

@@ -2,6 +2,8 @@
 //!
 //! Messages are prepared shortly before their send time, so that sending does not wait for the log.
 
+use std::time::Duration;
+
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::{Lane, Queue};
@@ -50,8 +52,6 @@ impl InstanceState {
                 }
                 Some(Dequeued::Ready(ready)) => {
                     if let Some(message) = self.clear(number, ready, now) {
-                        self.part_rates
-                            .take(message.ready.queue, &mut self.window, now);
                         let claimed = self.claims.are_taken();
                         self.outbox.on_recording(&message);
                         self.outcomes.add_attempt(message, now, record_at, claimed);
@@ -90,7 +90,7 @@ impl InstanceState {
         ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Option<PreparedMessage> {
-        if !self.part_rates.has_slot(ready.queue, &mut self.window, now) {
+        if !self.has_slot(ready.queue, self.part_rates.lead.asking(), now) {
             self.window.retry(ready, now);
             return None;
         }
@@ -103,7 +103,10 @@ impl InstanceState {
         let verdict = self.judge_next(number, &ready);
         self.ask_ahead(verdict, &ready, now);
         match verdict {
-            Verdict::Send if self.awaits_check(ready.queue, false, now) => {
+            Verdict::Send
+                if !self.has_slot(ready.queue, Duration::ZERO, now)
+                    || self.awaits_check(ready.queue, false, now) =>
+            {
                 self.window.retry(ready, now);
             }
             Verdict::Send => return self.begin_attempt(ready, now),
@@ -117,6 +120,11 @@ impl InstanceState {
             Verdict::Wait(wait) => self.keep_waiting(ready, wait, now),
         }
         None
+    }
+
+    fn has_slot(&mut self, queue: Queue, within: Duration, now: Timestamp) -> bool {
+        self.part_rates
+            .has_slot(queue, within, &mut self.window, now)
     }
 
     /// Returns the verdict on a message whose turn has come. If the message would wait for
@@ -173,10 +181,13 @@ impl InstanceState {
         }
         ready.item.first_attempt_at.get_or_insert(now);
         self.faults.watch_attempt(&ready.item.message, now);
+        let slot = self.part_rates.take(ready.queue, &mut self.window, now);
         Some(PreparedMessage {
             ready,
             attempt,
             counted_at: now,
+            not_before: self.me.mono() + slot.unwrap_or(now).since(now),
+            lead: self.part_rates.lead.recording(),
             times_passed: 0,
         })
     }
@@ -278,9 +289,13 @@ impl InstanceState {
         match error {
             None => {
                 self.outbox.reserve(batch.len());
+                if let Some(first) = batch.first() {
+                    let took = now.since(first.counted_at);
+                    self.part_rates.lead.on_recorded(took);
+                }
                 for prepared in batch.drain(..) {
                     if let Some(prepared) = self.recheck(prepared, now) {
-                        self.outbox.add(prepared, &self.claims);
+                        self.outbox.add(prepared, self.me.mono(), &self.claims);
                     }
                 }
                 if self.housekeeping.is_draining() {
@@ -385,7 +400,7 @@ impl InstanceState {
             kept.extend(self.recheck(prepared, now));
         }
         for prepared in kept {
-            self.outbox.add(prepared, &self.claims);
+            self.outbox.add(prepared, self.me.mono(), &self.claims);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use zajil_model::message::Lane;
 use zajil_model::send_window::KEPT_CAPACITY;
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Mono, Timestamp};
 
 use crate::actor::outbox::PreparedMessage;
 
@@ -43,6 +43,10 @@ impl PreparedQueue {
     /// Returns when to look for expired messages.
     pub(super) const fn expires_at(&self) -> Option<Timestamp> {
         self.expires_at
+    }
+
+    pub(super) fn first_slot(&self) -> Option<Mono> {
+        self.messages.iter().map(|message| message.not_before).min()
     }
 
     /// Adds a message ahead of the messages of lower lanes, except those that have been passed

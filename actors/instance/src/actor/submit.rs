@@ -57,7 +57,7 @@ impl InstanceState {
                 self.housekeeping.request_checkpoint();
             }
             self.measure_waits(&prepared, now, mono);
-            if now.since(prepared.counted_at) > GRACE {
+            if now.since(prepared.counted_at) > prepared.lead + GRACE {
                 self.part_rates
                     .take(prepared.ready.queue, &mut self.window, now);
             }

@@ -85,6 +85,7 @@ impl InstanceState {
     pub(super) fn make_progress(&mut self) {
         let (now, mono) = (self.me.now(), self.me.mono());
         self.follow_parts(now);
+        self.outbox.release_early(mono, &self.claims);
         self.process_appended(now, mono);
         while let Some(id) = self.outbox.next_timed_out(mono) {
             self.on_ambiguous(id, now);

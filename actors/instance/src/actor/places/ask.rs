@@ -101,7 +101,8 @@ impl InstanceState {
                 };
             }
         }
-        if was_failing && places.failed_at.is_none() {
+        self.part_rates.lead.on_answered(self.places.answer_time());
+        if was_failing && !has_failed {
             self.hasten_delayed(now);
         }
     }
@@ -114,8 +115,7 @@ impl InstanceState {
         now: Timestamp,
     ) {
         let (mono, last) = (self.me.mono(), self.places[count].groups.get(&first.queue));
-        // A message waits for its counts one after the other.
-        let answer_time = self.places.0.iter().map(|places| places.answer_time).sum();
+        let answer_time = self.places.answer_time();
         let size = last.map_or(1, |(size, at)| {
             group_size(*size, mono.since(*at), answer_time, self.outbox.rate())
         });

@@ -1,4 +1,5 @@
-//! A slow database gets no more work from campaigns with a daily limit and a marketing cap.
+//! A slow database gets no more work from campaigns with a daily limit and a marketing cap, and
+//! does not cut their rate.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,9 +9,9 @@ use serde_json::json;
 use zajil_actors::daily_limit::Business;
 use zajil_actors::daily_limit::change::{BlockChange, CountPeople};
 use zajil_actors::daily_limit::journal::JournalEntry;
-use zajil_model::batch::BatchCommand;
+use zajil_model::batch::{BatchCommand, BatchRules};
 use zajil_model::first_contacts::block::BlockId;
-use zajil_model::id::MessageId;
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_storage::{Row, Store, Table};
@@ -18,6 +19,7 @@ use zajil_storage_engines::MemoryStore;
 
 use super::business::{numbers, people, state_limit};
 use super::{code, like_meta, seconds};
+use crate::campaigns::rules::per_minute;
 use crate::support::batches::rows;
 use crate::support::faulty_store::FaultyStore;
 use crate::support::test_cluster::TestCluster;
@@ -32,12 +34,23 @@ struct Campaign {
     faults: Arc<FaultyStore>,
     data: Arc<dyn Store>,
     numbers: Vec<Arc<Instance>>,
+    id: BatchId,
 }
 
 impl Campaign {
     /// Returns when all numbers are sending, each at `rate`.
     async fn start(rate: f64, people: u64) -> Self {
+        Self::start_with(rate, people, BatchRules::default()).await
+    }
+
+    /// Starts a campaign whose own rate is far below that of its numbers.
+    async fn with_rate(a_minute: usize, people: usize) -> Self {
+        Self::start_with(80.0, people as u64, per_minute(a_minute as f64)).await
+    }
+
+    async fn start_with(rate: f64, people: u64, rules: BatchRules) -> Self {
         let mut new = like_meta().await.offer_batch();
+        new.rules = rules;
         let data: Arc<dyn Store> = Arc::new(MemoryStore::new());
         let faults = Arc::new(FaultyStore::over(data.clone()));
         // As with a database, whose claims are recorded this much earlier.
@@ -68,6 +81,7 @@ impl Campaign {
             faults,
             data,
             numbers,
+            id,
         }
     }
 
@@ -76,6 +90,19 @@ impl Campaign {
         self.faults.delay_row_reads(RESPONSE_TIME);
         self.faults.delay_read_results(RESPONSE_TIME);
         self.faults.delay_claims(RESPONSE_TIME * 4);
+    }
+
+    fn speed_up(&self) {
+        self.faults.delay_writes(Duration::ZERO);
+        self.faults.delay_row_reads(Duration::ZERO);
+        self.faults.delay_read_results(Duration::ZERO);
+        self.faults.delay_claims(Duration::ZERO);
+    }
+
+    /// Returns how many messages have a recorded attempt and have not left. A crash of all nodes
+    /// would make them `unknown`.
+    fn at_risk(&self) -> usize {
+        self.faults.attempts().len() - self.sent()
     }
 
     fn sent(&self) -> usize {
@@ -118,6 +145,61 @@ async fn slow_number_takes_places_only_for_its_next_messages() {
     let (sent, places) = (campaign.sent(), campaign.places());
     assert!(sent >= 28 * NUMBERS, "{sent}");
     assert!(places.abs_diff(sent) <= 2 * NUMBERS, "{places} for {sent}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_database_does_not_cut_the_rate_of_a_campaign() {
+    // Each number has a slot every 30 seconds, every 3 seconds, and three times a second.
+    for a_minute in [2, 20, 180].map(|each| each * NUMBERS) {
+        let campaign = Campaign::with_rate(a_minute, 5 * a_minute + 500).await;
+        campaign.slow_down();
+        // A number learns how slow the database is from its first rows, which cost it some slots.
+        seconds(20 + (4 * 60 * NUMBERS / a_minute) as u64).await;
+        let (before, in_two_seconds) = (campaign.sent(), a_minute / 30);
+        let (mut at_risk, mut ahead) = (0, 0);
+
+        // A claim takes two or three requests, and may wait for a commit that takes as many.
+        for requests in [2, 5, 3, 6, 4].into_iter().cycle().take(120) {
+            campaign.faults.delay_claims(RESPONSE_TIME * requests);
+            seconds(1).await;
+            at_risk = at_risk.max(campaign.at_risk());
+            ahead = ahead.max(campaign.places().saturating_sub(campaign.sent()));
+        }
+        let sent = campaign.sent() - before;
+        campaign.speed_up();
+        seconds(65).await;
+
+        println!("{a_minute} a minute: {sent} sent, {at_risk} at risk, {ahead} places ahead");
+        assert!(sent * 100 >= 2 * a_minute * 90);
+        assert!(at_risk <= in_two_seconds + 2);
+        assert!(ahead <= 3 * in_two_seconds + NUMBERS);
+        let frames = campaign.cluster.whatsapp.frames();
+        let spans = frames.windows(a_minute + 1);
+        let shortest = spans.map(|all| all[a_minute].at.since(all[0].at)).min();
+        assert!(shortest > Some(Duration::from_secs(60)), "{shortest:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn pause_stops_the_rows_that_wait_for_their_slots() {
+    let campaign = Campaign::with_rate(60 * NUMBERS, 60 * NUMBERS).await;
+    campaign.faults.delay_claims(RESPONSE_TIME * 10);
+    seconds(20).await;
+    campaign.speed_up();
+    seconds(1).await;
+    let batches = campaign.cluster.engine(1).batches();
+    let command = |command| batches.command(campaign.numbers[0].account, campaign.id, command);
+
+    command(BatchCommand::Pause).await.unwrap();
+    let (sent, waited) = (campaign.sent(), campaign.at_risk());
+    seconds(10).await;
+
+    assert!(waited > 0);
+    assert_eq!(campaign.sent(), sent);
+    command(BatchCommand::Resume).await.unwrap();
+    seconds(120).await;
+    assert_eq!(campaign.sent(), 60 * NUMBERS);
+    assert_eq!(people(&campaign.cluster.whatsapp), 60 * NUMBERS);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,6 @@
 //! Benchmark `cql_slow`: a campaign with a daily limit and a marketing cap, while the database
-//! responds slowly and a node is killed. The limit must not multiply its own work.
+//! responds slowly and a node is killed. The campaign must keep its rate, and the limit must not
+//! multiply its own work.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -34,6 +35,9 @@ const DELAY: Duration = Duration::from_millis(200);
 /// A number is silent if it has sent nothing in this time, in which six messages were due.
 const SILENT_MICROS: i64 = 20_000_000;
 
+/// Time after the kill that does not count for the rate: the end of the lease, and the takeover.
+const TAKEOVER_MICROS: i64 = 30_000_000;
+
 pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     let numbers = run.numbers.unwrap_or(run.count(300, 30));
     let time = Duration::from_secs_f64(run.seconds(90.0, 45.0));
@@ -51,16 +55,20 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     many::start_campaign(&cluster.nodes, TEMPLATE, 0..numbers * QUEUED, rate).await;
 
     proxy.delay_responses(DELAY);
+    let slow_from = wall_micros();
     let before = count_for(cluster, &NODES, time / 3).await?;
     let killed_at = cluster.nodes.kill(NODES[0]).await;
     let after = count_for(cluster, &NODES[1..], time).await?;
 
     let (ended_at, mut sending, mut sent) = (wall_micros(), BTreeSet::new(), BTreeMap::new());
+    let periods = [slow_from..killed_at, killed_at + TAKEOVER_MICROS..ended_at];
+    let mut in_periods = 0_u32;
     for line in read_ledger(&sender.folder.path().join(LEDGER))? {
         let line = line?;
         let at = line.received_at.as_micros();
         let seconds = (at - killed_at).div_euclid(10_000_000) * 10;
         *sent.entry(seconds).or_insert(0_u32) += 1;
+        in_periods += u32::from(periods.iter().any(|period| period.contains(&at)));
         sending.extend((at > ended_at - SILENT_MICROS).then_some(line.phone_number_id));
     }
     let (places, messages) = (
@@ -74,6 +82,10 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
         "per_second_after_kill": after.cost(after.seconds),
         "refused_callbacks": sender.graph.counts().await?.failed_callbacks,
     });
+    let micros: i64 = periods.iter().map(|one| (one.end - one.start).max(0)).sum();
+    let share = f64::from(in_periods) / (rate * micros as f64 / 1e6);
+    let result = BenchResult::new("cql_slow", "rate", share, "of the limit", details.clone());
+    print_result(&result.with_goal(Goal::AtLeast(0.9)));
     for (figure, value, unit, most) in [
         (
             "places",

@@ -6,6 +6,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, DeletedGroups, MAX_INSTANCES};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::instance::Instance;
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
@@ -74,12 +75,17 @@ impl NewBatch {
             .unwrap_or(DEFAULT_ROW_TTL_SECONDS)
     }
 
-    fn into_record(self, id: BatchId, account: AccountId, now: Timestamp) -> BatchRecord {
-        let senders = self.instances.iter().map(|instance| Sender::of(instance));
+    fn into_record(
+        self,
+        id: BatchId,
+        account: AccountId,
+        senders: Vec<Sender>,
+        now: Timestamp,
+    ) -> BatchRecord {
         BatchRecord {
             id,
             account,
-            senders: senders.collect(),
+            senders,
             ttl_seconds: self.ttl_or_default(),
             name: self.name,
             text: self.text,
@@ -157,7 +163,29 @@ impl Batches {
     ) -> Result<BatchRecord, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
-        Ok(new.into_record(self.new_id(id).await?, account, now))
+        let senders = self.senders_of(account, &new.instances).await?;
+        Ok(new.into_record(self.new_id(id).await?, account, senders, now))
+    }
+
+    /// Returns instances as senders, with the rates that they have in the store. Those of the
+    /// caller may come from a cache, and a batch keeps its weights for good.
+    pub(super) async fn senders_of(
+        &self,
+        account: AccountId,
+        named: &[Arc<Instance>],
+    ) -> Result<Vec<Sender>, BatchError> {
+        let stored = if named.len() > 1 {
+            let ids = Vec::from_iter(named.iter().map(|instance| instance.id));
+            self.0.ports.directory.instances_at(account, &ids).await?
+        } else {
+            // One instance gets all rows, whatever its weight.
+            Vec::new()
+        };
+        let sender = |instance: &Arc<Instance>| {
+            let current = stored.iter().find(|current| current.id == instance.id);
+            Sender::of(current.unwrap_or(instance))
+        };
+        Ok(named.iter().map(sender).collect())
     }
 
     /// Stores the batch and the rows in `along` together, or nothing.

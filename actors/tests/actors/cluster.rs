@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::support::batches::new_batch;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
 use zajil_actors::accept::AcceptError;
@@ -365,4 +366,22 @@ async fn change_feed_is_complete_on_any_node_after_a_takeover() {
     }
 
     assert_eq!(acked, sent);
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_is_divided_by_rates_that_another_node_just_changed() {
+    let cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let cached = cluster.instances(account, 2, per_second(80.0)).await;
+    let directory = cluster.engine(2).directory();
+    let lowered = directory.update_instance(account, cached[1].id, |instance| {
+        instance.pace = per_second(2.0);
+    });
+    lowered.await.unwrap();
+
+    let batches = cluster.engine(1).batches();
+    let created = batches.create(account, new_batch(&cached)).await.unwrap();
+
+    let weights = created.record.senders.iter().map(|sender| sender.weight);
+    assert_eq!(Vec::from_iter(weights), [80.0, 2.0]);
 }

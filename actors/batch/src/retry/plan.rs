@@ -83,11 +83,7 @@ impl Batches {
         now: Timestamp,
     ) -> Result<RetryPlan, BatchError> {
         let source = Box::new(campaign.batch().clone());
-        let mut senders: Vec<_> = request
-            .instances
-            .iter()
-            .map(|named| Sender::of(named))
-            .collect();
+        let mut senders = self.senders_of(source.account, &request.instances).await?;
         if senders.is_empty() {
             senders.clone_from(&source.senders);
             let deleted = self.deleted_senders(&source).await?;

@@ -171,7 +171,7 @@ async fn first_head(
             ControlFlow::Continue(())
         };
         let (statement, count) = (&db.statements.shards.epochs, singles.len());
-        let read = db.scan_partitions(statement, count, count + 1, (singles,), visit);
+        let read = db.scan_partitions(statement, count, count, (singles, count as i32), visit);
         read.await
             .map_err(|failed| failed.of("read the row of a shard"))?;
     }

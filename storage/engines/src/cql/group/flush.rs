@@ -168,10 +168,13 @@ impl OpenGroup {
         redo_log::write_parts(&self.context, flush, &parts).await?;
         let inline = if parts.is_empty() { &body[..] } else { &[] };
         let redo = (!changes.is_empty()).then_some(inline);
+        let stamp = self.context.db.stamp();
         let change = |head: &mut GroupHead| {
             if redo.is_some() {
                 head.commit(flush, now);
             }
+            // Records may have written rows, even if no shard has changed.
+            head.next_flush_at = head.next_flush_at.map(|at| at.max(stamp));
             self.summarise(head);
             head.flushed_to = head.flushed_to.max(position);
             head.log_ceiling = match kind {

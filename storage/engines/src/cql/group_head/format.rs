@@ -1,6 +1,6 @@
 //! Contents of a head, and its stored formats.
 
-use zajil_model::id::{AccountId, Epoch, Tick};
+use zajil_model::id::{AccountId, Epoch, SHARD_BITS, Tick};
 use zajil_model::lease::shard::LogSeals;
 use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
@@ -77,7 +77,8 @@ pub(in crate::cql) struct GroupHead {
     /// Random number of the owner. Distinguishes two owners that have the same epoch by mistake.
     pub(in crate::cql) owner: u64,
     /// Timestamp of the next flush in microseconds. Higher than the timestamp of every flush that
-    /// was started in an earlier epoch, even if that flush was not committed. `None` in format 1.
+    /// was started in an earlier epoch, even if that flush was not committed. No row of a flushed
+    /// record has a higher one. `None` in format 1.
     pub(in crate::cql) next_flush_at: Option<i64>,
     /// Whether this is a single that only its whole group may still open.
     pub(in crate::cql) is_merged: bool,
@@ -99,6 +100,16 @@ impl GroupHead {
     pub(in crate::cql) fn is_all_flushed(&self, group: ShardGroup) -> bool {
         self.flushed_to > self.log_ceiling.id(group.first())
             || (self.flushed_to, self.log_ceiling) == (0, Tick(0))
+    }
+
+    /// Returns a timestamp that no row of a flushed record is above.
+    ///
+    /// Both values of the head are such a bound, but each can be in the future: the log position by
+    /// a minute after a crash, and the timestamp of a flush by years if it follows from an epoch.
+    pub(in crate::cql) fn flushed_rows_at(&self) -> i64 {
+        let by_position = Tick(self.flushed_to >> SHARD_BITS).time().as_micros();
+        self.next_flush_at
+            .map_or(by_position, |at| at.min(by_position))
     }
 
     /// Describes the next flush, with this number of parts.

@@ -11,15 +11,13 @@ use zajil_storage::{Row, RowKey, StoreError};
 
 use super::listing::MAX_SORT_KEY;
 use crate::cql::db::CqlDatabase;
+use crate::cql::statements::PAGE_ROWS;
 
 /// Number of keys in a request. ScyllaDB refuses more than 100 partitions by default.
 const MAX_KEYS: usize = 48;
 
 /// Number of keys in the parts of a divided request. Each finds a sixteenth of its rows.
 const PART_KEYS: usize = MAX_KEYS / 4;
-
-/// Number of rows at which a request for several keys is given up: about 20 kB.
-const PAGE_ROWS: usize = 256;
 
 /// Number of requests of one call at a time. Each makes a server ask the replicas of all its keys.
 const CONCURRENT_REQUESTS: usize = 8;
@@ -85,9 +83,7 @@ async fn read_in_parts(
 ) -> Result<Vec<(RowKey, Vec<Row>)>, StoreError> {
     let (mut parts, mut found) = (vec![keys], Vec::new());
     while let Some(keys) = parts.pop() {
-        let page = if keys.len() == 1 { limit } else { PAGE_ROWS };
-        let rows = read(db, keys, wanted, page).await?;
-        if keys.len() == 1 || rows.len() < PAGE_ROWS {
+        if let Some(rows) = read(db, keys, wanted, limit).await? {
             for key in keys {
                 let is_wanted = |row: &&Row| wanted.includes(key, row);
                 found.push((
@@ -106,18 +102,27 @@ async fn read_in_parts(
     Ok(found)
 }
 
+/// Returns up to `limit` rows of a single key. For several keys, returns all rows in their range,
+/// or `None` if these fill a page.
 async fn read(
     db: &CqlDatabase,
     keys: &[RowKey],
     wanted: Wanted,
     limit: usize,
-) -> Result<Vec<Row>, StoreError> {
-    let (table, mut rows) = (keys[0].table, Vec::new());
+) -> Result<Option<Vec<Row>>, StoreError> {
+    let (table, mut rows, mut returned) = (keys[0].table, Vec::new(), 0);
+    let (limit, max_returned) = match keys {
+        [_] => (limit, i32::MAX),
+        _ => (PAGE_ROWS as usize, PAGE_ROWS),
+    };
     let partitions: BTreeSet<_> = keys.iter().map(|key| &key.partition).collect();
     let end = keys.iter().map(|key| wanted.end(key)).max();
     let (statement, count) = (&db.statements.row_reads.range_of_many, partitions.len());
-    let values = (table as i8, Vec::from_iter(partitions), &keys[0].sort, end);
+    let partitions = Vec::from_iter(partitions);
+    let values = (table as i8, partitions, &keys[0].sort, end, max_returned);
     let visit = |(partition, sort, value): (Vec<u8>, Vec<u8>, Option<Vec<u8>>)| {
+        // The database also counts a row without a value towards its limit.
+        returned += 1;
         let key = RowKey::new(table, partition, sort);
         rows.extend(value.map(|value| Row { key, value }));
         if rows.len() < limit {
@@ -128,7 +133,7 @@ async fn read(
     };
     let read = db.scan_partitions(statement, count, limit, values, visit);
     read.await.map_err(|failed| failed.of("read rows"))?;
-    Ok(rows)
+    Ok((returned < max_returned).then_some(rows))
 }
 
 #[cfg(test)]
@@ -173,6 +178,33 @@ mod tests {
                     });
                     assert!(rows.iter().map(|row| &row.key).eq(own.take(5)), "{key:?}");
                 }
+            }
+        });
+    }
+
+    #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
+    fn limit_of_the_statement_cuts_no_result_short() {
+        testing::TestKeyspace::with(async |keyspace| {
+            let db = &keyspace.db;
+            let key = |partition: u8, sort: &[u8]| RowKey::new(Table::People, [partition], sort);
+            let long = (0..600_u16).map(|n| key(1, &n.to_be_bytes()));
+            let stored = long.chain([key(2, &[9]), key(3, &[9])]);
+            let rows = stored.map(|key| RowWrite::put(key, vec![1])).collect();
+            intents::write(db, rows).await.unwrap();
+            for sort in 0..PAGE_ROWS {
+                let without_value = format!(
+                    "INSERT INTO rows (tab, part, sort) VALUES ({}, 0x02, 0x{sort:04x})",
+                    Table::People as i8
+                );
+                keyspace.run(&without_value).await;
+            }
+
+            for (partitions, counts) in [([1, 3], [500, 1]), ([2, 3], [1, 1])] {
+                let keys = partitions.map(|partition| key(partition, &[]));
+                let found = rows_of_many(db, &keys, Wanted::Behind, 500).await.unwrap();
+
+                assert_eq!(Vec::from_iter(found.iter().map(Vec::len)), counts);
             }
         });
     }

@@ -15,7 +15,7 @@ const EMBEDDED: &str = "embedded: one copy, on stable storage before the respons
 const CQL: &str = "cql: in the memory of a quorum of the database's replicas before the response. \
                    Losing one server or node loses no message. A power cut of all servers can lose \
                    the last moments, unless they sync their commit log before they respond \
-                   (commitlog_sync: batch or group)";
+                   (commitlog_sync: batch)";
 
 #[derive(Debug)]
 struct Check {

@@ -83,6 +83,17 @@ impl Cql {
         Ok(())
     }
 
+    /// Reads a small table from all its copies, which repairs those that lack a row. It stands in
+    /// for `nodetool repair`, because these servers have no port for that tool.
+    ///
+    /// # Errors
+    /// A node does not respond.
+    pub async fn repair(&self, table: &str) -> anyhow::Result<()> {
+        let (at, read) = (&self.contact_points[0], format!("SELECT * FROM {table}"));
+        script(&["query", "--at", at, "--text", &read, "--consistency", "all"]).await?;
+        Ok(())
+    }
+
     /// Reads the output of the script after a start: contact points, or the reason for a failure.
     fn from_output(test: &str, output: anyhow::Result<String>, replicas: u8) -> Self {
         let lines = output.unwrap_or_else(|why| {

@@ -17,7 +17,8 @@ pub struct Plan {
     speed: Speed,
     /// Maximum number of deleted rows that a read may pass. `None` is the default of the profile.
     tombstones: Option<u32>,
-    is_strict: bool,
+    /// The script's profile of nodes with a login.
+    profile: Option<&'static str>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -32,9 +33,9 @@ enum Speed {
 /// and takes an eighth of the memory of a machine with 16 GiB.
 const FAST_HEAP: &str = "2048";
 
-/// User and password of strict nodes. The user is not a superuser, because the limits do not apply
-/// to superusers.
-const STRICT_LOGIN: (&str, &str) = ("zajil", "zajil");
+/// User and password of nodes with a login. The user is not a superuser, because limits and
+/// permissions do not apply to superusers.
+const LOGIN: (&str, &str) = ("zajil", "zajil");
 
 /// Client port of nodes that run in network namespaces.
 const MACHINE_PORT: &str = "9042";
@@ -59,7 +60,7 @@ impl Plan {
             commit_log: CommitLog::Batch,
             speed: Speed::Soon,
             tombstones: None,
-            is_strict: false,
+            profile: None,
         }
     }
 
@@ -82,7 +83,14 @@ impl Plan {
     /// future, and reads that pass more than 1,000 deleted rows.
     #[must_use]
     pub const fn strict(mut self) -> Self {
-        self.is_strict = true;
+        self.profile = Some("strict");
+        self
+    }
+
+    /// Adds a login whose user has no permissions yet, and the caches that the manual asks for.
+    #[must_use]
+    pub const fn login(mut self) -> Self {
+        self.profile = Some("login");
         self
     }
 
@@ -175,15 +183,15 @@ impl CqlServer {
         if let Some(tombstones) = &tombstones {
             words.extend(["--tombstones", tombstones]);
         }
-        if plan.is_strict {
-            words.extend(["--profile", "strict"]);
+        if let Some(profile) = plan.profile {
+            words.extend(["--profile", profile]);
         }
         if let Speed::Fast = plan.speed {
             words.extend(["--jit", "full", "--heap", FAST_HEAP]);
         }
         let output = script(&words).await;
         let mut cql = Cql::from_output(test, output, plan.nodes);
-        cql.login = plan.is_strict.then_some(STRICT_LOGIN);
+        cql.login = plan.profile.map(|_| LOGIN);
         Self { cql, folder }
     }
 

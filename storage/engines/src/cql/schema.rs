@@ -13,7 +13,7 @@ use zajil_storage::StoreError;
 
 use super::config::{CqlConfig, CqlOpenError, IfMissing};
 use super::db::{CqlDatabase, applied};
-use super::table_options;
+use super::table_options::{self, server_settings};
 
 /// All versions in order, starting with 1. Every statement can be repeated. Versions only add to
 /// the schema, so that old and new builds can run together during an upgrade.
@@ -124,6 +124,7 @@ pub(super) async fn prepare(
     .await?;
     migrate(session, config.clock.as_ref()).await?;
     table_options::replace_defaults(session, keyspace).await;
+    Box::pin(server_settings::warn(session, config, datacenter)).await;
     Ok(stored)
 }
 

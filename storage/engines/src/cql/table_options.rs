@@ -10,7 +10,7 @@ use scylla::client::session::Session;
 use super::config::CqlOpenError;
 use super::schema::{run, step};
 
-mod server_settings;
+pub(super) mod server_settings;
 
 /// Seconds for which the database keeps deletion markers of the log. If a server is unreachable for
 /// longer, deleted records can reappear. In the log, that is harmless: such records are older than
@@ -90,7 +90,6 @@ pub(super) async fn replace_defaults(session: &Session, keyspace: &str) {
             run(session, &statement).await.inspect_err(warn).ok();
         }
     }
-    server_settings::warn(session).await;
 }
 
 async fn read(session: &Session, keyspace: &str) -> Result<Vec<TableOptions>, CqlOpenError> {

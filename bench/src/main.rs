@@ -55,8 +55,8 @@ struct Arguments {
     /// Zajil is.
     #[arg(long)]
     quick: bool,
-    /// Number of rows or messages in `contacts`, `send`, `memory`, `cql_campaign` and
-    /// `cql_limits`.
+    /// Number of rows or messages in `contacts`, `send`, `memory`, `cql_campaign`,
+    /// `cql_limits` and `cql_keys`.
     #[arg(long)]
     rows: Option<u32>,
     /// Number of instances in the benchmarks whose names begin with `cql_`.

@@ -147,6 +147,11 @@ const OF_CLUSTERS: &[Benchmark] = &[
         run: |run| Box::pin(cql::many_numbers::slow_database::run(run)),
     },
     Benchmark {
+        name: "cql_keys",
+        what: "single sends a second on three nodes, with and without an Idempotency-Key",
+        run: |run| Box::pin(cql::keys::run(run)),
+    },
+    Benchmark {
         name: "cql_reply",
         what: "time from a reply to the webhook on three nodes; CQL requests of an idle webhook",
         run: |run| Box::pin(cql::many_numbers::reply::run(run)),

@@ -1,5 +1,6 @@
 //! Benchmarks of the work that a cluster causes in its CQL database.
 
+pub(super) mod keys;
 pub(super) mod many_numbers;
 mod requests;
 pub(super) mod takeover;

@@ -56,9 +56,9 @@ pub(in crate::cql) async fn warn(session: &Session, config: &CqlConfig, datacent
         tracing::warn!(
             copies = copies.count,
             "the database has too few copies of its logins, so the failure of one server can stop \
-             all sending: run ALTER KEYSPACE system_auth WITH replication = {{'class': \
-             'NetworkTopologyStrategy', '{datacenter}': {LOGIN_COPIES}}}, and then nodetool repair \
-             --full system_auth on every server"
+             all sending: give the keyspace system_auth {LOGIN_COPIES} copies in {datacenter}, keep \
+             those of any other datacenter, and then run nodetool repair --full system_auth on \
+             every server"
         );
     }
 }

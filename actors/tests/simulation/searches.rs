@@ -29,7 +29,8 @@ fn takeover_searches_each_group_only_once() {
     let (takeover, idle) = (searches(&mut world), searches(&mut world));
 
     assert!(world.is_balanced());
-    assert!((6..=9).contains(&idle), "{idle}");
+    // Fifteen of these are reads of the barrier logs.
+    assert!((21..=24).contains(&idle), "{idle}");
     // Each of six groups has opt-outs, devices, events and downloads. Batches may share a search.
     assert!((24..=31).contains(&(takeover - idle)), "{takeover}");
 }

@@ -7,6 +7,8 @@ writes it to standard output.
 - If a request accepts either a plain file or a form with the file, the form is removed.
 - Fields and parameters that were added later come last, because Python programs may pass arguments
   by position.
+- `get_campaign` becomes `get_batch_with_retries`. In the released clients, the first name stands
+  for `get_batch`.
 - Each paged list gets `x-iterator`: the name of its iterator, and the field and type of its entries.
 - Webhook events are removed: event_types.py writes their types.
 - The version becomes that of the API, so that a release of Zajil alone does not change the clients.
@@ -45,6 +47,8 @@ for event in document.pop("webhooks").values():
     document["components"]["schemas"].pop(body["schema"]["$ref"].split("/")[-1], None)
 file = {"type": "string", "format": "binary"}
 form = "multipart/form-data"
+whole_campaign = document["paths"]["/overview/batches/{id}"]["get"]
+whole_campaign["operationId"] = "get_batch_with_retries"
 for path in document["paths"].values():
     for operation in path.values():
         mark_paged_list(operation)

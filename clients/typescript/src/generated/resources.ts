@@ -88,6 +88,8 @@ export class BatchesResource extends api.BatchesApi {
     readonly listCampaignProgress = this.listBatchProgress;
 
     readonly iterCampaignProgress = this.iterBatchProgress;
+
+    readonly getCampaignWithRetries = this.getBatchWithRetries;
 }
 
 export class ContactsResource extends api.ContactsApi {

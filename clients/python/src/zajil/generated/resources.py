@@ -225,6 +225,8 @@ class BatchesResource(BatchesApi):
 
     get_campaign_report = BatchesApi.get_batch_report
 
+    get_campaign_with_retries = BatchesApi.get_batch_with_retries
+
     list_campaign_messages = BatchesApi.list_batch_messages
 
     list_campaign_progress = BatchesApi.list_batch_progress
@@ -890,7 +892,7 @@ class AsyncBatchesResource:
 
     get_campaign_report = get_batch_report
 
-    async def get_campaign(
+    async def get_batch_with_retries(
         self,
         id: int,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -900,7 +902,9 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> models.CampaignDetailResponse:
         'Shows a batch together with its retries.'
-        return await self._threads.wrap(self._resource.get_campaign)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch_with_retries)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    get_campaign_with_retries = get_batch_with_retries
 
     async def list_batch_messages(
         self,

@@ -140,7 +140,7 @@ export interface GetBatchReportRequest {
     left_out?: boolean;
 }
 
-export interface GetCampaignRequest {
+export interface GetBatchWithRetriesRequest {
     /**
      * The id of the batch
      */
@@ -830,13 +830,13 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Creates request options for getCampaign without sending the request
+     * Creates request options for getBatchWithRetries without sending the request
      */
-    async getCampaignRequestOpts(requestParameters: GetCampaignRequest): Promise<runtime.RequestOpts> {
+    async getBatchWithRetriesRequestOpts(requestParameters: GetBatchWithRetriesRequest): Promise<runtime.RequestOpts> {
         if (requestParameters['id'] == null) {
             throw new runtime.RequiredError(
                 'id',
-                'Required parameter "id" was null or undefined when calling getCampaign().'
+                'Required parameter "id" was null or undefined when calling getBatchWithRetries().'
             );
         }
 
@@ -864,8 +864,8 @@ export class BatchesApi extends runtime.BaseAPI {
      * The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
      * Shows a batch together with its retries.
      */
-    async getCampaignRaw(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CampaignDetailResponse>> {
-        const requestOptions = await this.getCampaignRequestOpts(requestParameters);
+    async getBatchWithRetriesRaw(requestParameters: GetBatchWithRetriesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CampaignDetailResponse>> {
+        const requestOptions = await this.getBatchWithRetriesRequestOpts(requestParameters);
         const response = await this.request(requestOptions, initOverrides);
 
         return new runtime.JSONApiResponse(response);
@@ -875,8 +875,8 @@ export class BatchesApi extends runtime.BaseAPI {
      * The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.
      * Shows a batch together with its retries.
      */
-    async getCampaign(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CampaignDetailResponse> {
-        const response = await this.getCampaignRaw(requestParameters, initOverrides);
+    async getBatchWithRetries(requestParameters: GetBatchWithRetriesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CampaignDetailResponse> {
+        const response = await this.getBatchWithRetriesRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

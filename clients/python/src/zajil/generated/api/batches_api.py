@@ -2357,7 +2357,7 @@ class BatchesApi:
 
 
     @validate_call
-    def get_campaign(
+    def get_batch_with_retries(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         _request_timeout: Union[
@@ -2401,7 +2401,7 @@ class BatchesApi:
         :return: Returns the result object.
         """ # noqa: E501
 
-        _param = self._get_campaign_serialize(
+        _param = self._get_batch_with_retries_serialize(
             id=id,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2432,7 +2432,7 @@ class BatchesApi:
 
 
     @validate_call
-    def get_campaign_with_http_info(
+    def get_batch_with_retries_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         _request_timeout: Union[
@@ -2476,7 +2476,7 @@ class BatchesApi:
         :return: Returns the result object.
         """ # noqa: E501
 
-        _param = self._get_campaign_serialize(
+        _param = self._get_batch_with_retries_serialize(
             id=id,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2507,7 +2507,7 @@ class BatchesApi:
 
 
     @validate_call
-    def get_campaign_without_preload_content(
+    def get_batch_with_retries_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         _request_timeout: Union[
@@ -2551,7 +2551,7 @@ class BatchesApi:
         :return: Returns the result object.
         """ # noqa: E501
 
-        _param = self._get_campaign_serialize(
+        _param = self._get_batch_with_retries_serialize(
             id=id,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2577,7 +2577,7 @@ class BatchesApi:
         return response_data.response
 
 
-    def _get_campaign_serialize(
+    def _get_batch_with_retries_serialize(
         self,
         id,
         _request_auth,

@@ -251,6 +251,12 @@ impl Batch {
         Ok(effect)
     }
 
+    /// Whether a pause or cancel from the barrier log still has to be applied. It may have arrived
+    /// over the link as well, and must not be counted twice.
+    pub fn lacks_command(&self, commands: u64, command: BatchCommand) -> bool {
+        !self.state.is_ended() && (commands == self.commands || command == BatchCommand::Cancel)
+    }
+
     /// Counts a change of the settings like a command, so that a late copy cannot undo a newer one.
     pub const fn count_change(&mut self) {
         self.commands += 1;

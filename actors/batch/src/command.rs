@@ -115,8 +115,7 @@ impl Batches {
         let (batches, id) = (self.clone(), request.id);
         let execute = async move {
             let life = batches.record(request.account, id).await?.life;
-            let is_current = life.commands == request.after;
-            if !life.state.is_ended() && (is_current || request.command == BatchCommand::Cancel) {
+            if life.lacks_command(request.after, request.command) {
                 request.execute(&batches).await?;
             }
             Ok::<_, BatchError>(())

@@ -20,7 +20,8 @@ use std::time::Duration;
 use crate::time::Mono;
 
 /// Maximum time between preparing and submitting a message. A prepared message cannot be cancelled,
-/// but people do not notice such a short time.
+/// but people do not notice such a short time. While the store is slow, the rows of a batch with a
+/// rate are [prepared earlier](crate::batch::rate::RowLead).
 pub const MAX_PREPARE_LEAD: Duration = Duration::from_millis(100);
 
 /// Minimum time between recording an attempt and submitting its message. It is enough for a few

@@ -54,6 +54,20 @@ fn only_changes_of_state_raise_the_revision() {
 }
 
 #[test]
+fn logged_pause_applies_once_and_logged_cancel_until_the_end() {
+    use BatchCommand::{Cancel, Pause};
+    let mut batch = in_state(BatchState::Running);
+    let lacks = |batch: &Batch| [Pause, Cancel].map(|command| batch.lacks_command(0, command));
+    assert_eq!(lacks(&batch), [true, true]);
+
+    batch.command_after(0, Pause, at(3)).unwrap();
+    assert_eq!(lacks(&batch), [false, true]);
+
+    batch.command_after(0, Cancel, at(4)).unwrap();
+    assert_eq!(lacks(&batch), [false, false]);
+}
+
+#[test]
 fn each_state_allows_only_its_commands() {
     use BatchState::{Cancelled, Draft, Finished, Paused, Running};
     let allowed = [

@@ -9,11 +9,13 @@ use zajil_model::refusal::{Failure, Reason, Refusal};
 use crate::errors::{self, CALL_LIMITS, DROPPED, INVALID_TOKEN, MAINTENANCE, MARKETING_STOPPED};
 
 /// The wait that Meta asks for after 131049. An earlier attempt can block the person for longer.
-const PERSON_LIMIT_WAIT: Duration = Duration::from_secs(24 * 3_600);
+/// From March 2027, Meta reports a part of these failures as 131066, so the wait applies to both.
+const DECLINED_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
 /// Meta names a recipient in these refusals, but they apply to a whole list.
 const CLOSED_COUNTRY: u32 = 130_497;
 const TEST_NUMBER: u32 = 131_030;
+const NO_MAX_PRICE_IN_COUNTRY: u32 = 131_065;
 
 pub(crate) fn of(failure: Failure) -> Advice {
     let reason = match (failure.reason, failure.code) {
@@ -33,7 +35,8 @@ pub(crate) fn of(failure: Failure) -> Advice {
     };
     let usual = Advice::of(reason);
     let (resend, remedy) = match failure.code {
-        131_049 => (Resend::After(PERSON_LIMIT_WAIT), problem::person_limited()),
+        131_049 => (Resend::After(DECLINED_WAIT), problem::person_limited()),
+        131_066 => (Resend::After(DECLINED_WAIT), problem::marketing_declined()),
         MARKETING_STOPPED => (Resend::Never, problem::marketing_stopped()),
         // Meta also uses this code for an old app and for unaccepted terms, which can change.
         131_026 => (Resend::OnRequest, usual.remedy),
@@ -44,6 +47,9 @@ pub(crate) fn of(failure: Failure) -> Advice {
         }
         CLOSED_COUNTRY => (usual.resend, problem::country_closed()),
         TEST_NUMBER => (usual.resend, problem::test_number()),
+        NO_MAX_PRICE_IN_COUNTRY => (usual.resend, problem::send_without_max_price()),
+        131_070 => (usual.resend, problem::conversation_of_other_app()),
+        131_037 => (usual.resend, problem::get_display_name_approved()),
         131_061 | 131_063 | errors::NOT_JOINED => (usual.resend, problem::marketing_api_only()),
         errors::INVALID_OR_SYNCING | 134_101 if reason == Reason::TemplateUnavailable => {
             (usual.resend, problem::template_is_new())
@@ -65,7 +71,10 @@ pub(crate) fn of(failure: Failure) -> Advice {
         remedy,
         resend,
         is_about_person: usual.is_about_person
-            && !matches!(failure.code, CLOSED_COUNTRY | TEST_NUMBER),
+            && !matches!(
+                failure.code,
+                CLOSED_COUNTRY | TEST_NUMBER | NO_MAX_PRICE_IN_COUNTRY
+            ),
     }
 }
 
@@ -88,6 +97,20 @@ mod tests {
         ] {
             assert_eq!(in_response(code).reason, reason);
             assert_eq!(in_response(code).remedy, remedy, "{code}");
+        }
+    }
+
+    #[test]
+    fn advice_says_whether_other_recipients_are_affected() {
+        for (code, remedy, is_about_person) in [
+            (131_066, problem::marketing_declined(), true),
+            (131_070, problem::conversation_of_other_app(), true),
+            (131_065, problem::send_without_max_price(), false),
+            (131_037, problem::get_display_name_approved(), false),
+        ] {
+            let advice = in_response(code);
+            assert_eq!(advice.remedy, remedy, "{code}");
+            assert_eq!(advice.is_about_person, is_about_person, "{code}");
         }
     }
 
@@ -134,9 +157,9 @@ mod tests {
         };
 
         resends(&[130_429, 131_016, 131_042, 132_015, 135_000], Resend::Yes);
-        resends(&[131_049], Resend::After(PERSON_LIMIT_WAIT));
+        resends(&[131_049, 131_066], Resend::After(DECLINED_WAIT));
         resends(&[131_050], Resend::Never);
         resends(&[131_026], Resend::OnRequest);
-        resends(&[130_472, 132_000], Resend::OnRequest);
+        resends(&[130_472, 131_065, 131_070, 132_000], Resend::OnRequest);
     }
 }

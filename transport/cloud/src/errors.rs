@@ -148,9 +148,8 @@ fn known_refusal(code: u32, subcode: u32) -> Option<Refusal> {
 
         (131_026, _) => Refusal::Permanent(Reason::NoSuchRecipient),
         (131_047, _) => Refusal::Permanent(Reason::NoOpenWindow),
-        (130_403 | 130_472 | 130_497 | 131_030 | 131_049 | MARKETING_STOPPED | 137_000, _) => {
-            Refusal::Permanent(Reason::NotAllowed)
-        }
+        (130_403 | 130_472 | 130_497 | 131_030 | 131_049 | MARKETING_STOPPED | 137_000, _)
+        | (131_065 | 131_066 | 131_070, _) => Refusal::Permanent(Reason::NotAllowed),
 
         _ if is_of_service(code) => Refusal::Temporary,
         // Meta does not say whether the message or the service is the cause.
@@ -282,7 +281,11 @@ mod tests {
             ),
             (&[131_026], None, Reason::NoSuchRecipient),
             (&[131_047], None, Reason::NoOpenWindow),
-            (&[130_472, 131_049, 131_050], None, Reason::NotAllowed),
+            (
+                &[130_472, 131_049, 131_050, 131_065, 131_066, 131_070],
+                None,
+                Reason::NotAllowed,
+            ),
         ];
         for (codes, scope, reason) in rows {
             for code in codes {

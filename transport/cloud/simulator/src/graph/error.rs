@@ -149,6 +149,10 @@ fn status_and_title(code: u32) -> (StatusCode, &'static str) {
         131021 => (400, "Recipient cannot be sender"),
         131026 => (400, "Message undeliverable"),
         131031 => (403, "Account has been locked"),
+        131037 => (
+            400,
+            "WhatsApp provided number needs display name approval before message can be sent",
+        ),
         131042 => (400, "Business eligibility payment issue"),
         131045 => (500, "Incorrect certificate"),
         131047 => (400, "Re-engagement message"),
@@ -170,6 +174,12 @@ fn status_and_title(code: u32) -> (StatusCode, &'static str) {
             400,
             "Business-scoped user id is not supported for this message",
         ),
+        131065 => (400, "Max price is not available in the recipient's country"),
+        131066 => (
+            400,
+            "Not delivered because of the template's quality or max price",
+        ),
+        131070 => (400, "Another app owns the conversation"),
         132000 => (
             400,
             "Number of parameters does not match the expected number of params",

@@ -181,7 +181,9 @@ impl Session<'_> {
         match self.outcome(id).await? {
             None => Ok(()),
             Some(131_030) => not_tried("add your phone as a recipient under WhatsApp > API Setup"),
-            Some(130_472 | 131_049 | 131_050) => not_tried("Meta sends this phone no marketing"),
+            Some(130_472 | 131_049 | 131_050 | 131_066) => {
+                not_tried("Meta sends this phone no marketing")
+            }
             Some(code) => differs(format!("error {code}: see `zajil message show {id}`")),
         }
     }

@@ -136,6 +136,8 @@ mod tests {
         let remedy = |code| of(Failure { reason, code }).remedy;
 
         assert_eq!(remedy(138_017), problem::look_up_code());
+        let code = 138_017;
+        assert_eq!(of(Failure { reason, code }).resend, Resend::OnRequest);
         assert_eq!(remedy(100), problem::correct_content());
         assert_eq!(remedy(0), problem::correct_content());
     }

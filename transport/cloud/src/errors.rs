@@ -76,6 +76,12 @@ pub(crate) fn refusal_in_response(code: u32, subcode: u32, status: StatusCode) -
     })
 }
 
+/// Like [`refusal_in_response`] with the status 400, for an error that is known to be about one
+/// message, such as the failure in a callback.
+pub(crate) fn refusal_of_message(code: u32) -> Refusal {
+    refusal_in_response(code, 0, StatusCode::BAD_REQUEST)
+}
+
 /// Whether an HTTP status says that the same request would be refused again.
 pub(crate) fn blames_request(status: StatusCode) -> bool {
     // These statuses are about the credentials or the moment, and not about the request.

@@ -325,7 +325,7 @@ impl Status<'_> {
             // The error has no code. Do not look up code 0: in responses, it means an invalid
             // token.
             0 => Refusal::Temporary,
-            code => errors::refusal(code, 0),
+            code => errors::refusal_of_message(code),
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, poll_immediate};
-use http::StatusCode;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::{Lane, Payload};
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
@@ -91,8 +90,7 @@ impl Instance {
             MediaIdError::Refused { code, message } => {
                 particulars.error = Some(Box::new(ChannelError::new(code, &message, None)));
                 // An upload reports an unknown code as a refusal only after a client error.
-                let refusal = errors::refusal_in_response(code, 0, StatusCode::BAD_REQUEST);
-                Err(refused(refusal, code))
+                Err(refused(errors::refusal_of_message(code), code))
             }
             // During an outage, retries would soon use up all attempts of the message. So the instance
             // goes offline, as after a message that could not be sent.

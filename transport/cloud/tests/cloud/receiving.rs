@@ -202,6 +202,20 @@ fn failed_message_is_refused_permanently() {
 }
 
 #[test]
+fn unknown_code_fails_only_its_own_message() {
+    let mut events = number_events(json!({"statuses": [failed(1, 139_999)]}));
+
+    events.retain(|event| !is_note(event));
+    let refused = TransportEvent::Refused {
+        wa_id: wa_id(1),
+        refusal: Refusal::Permanent(Reason::InvalidContent),
+        code: 139_999,
+        at: Timestamp::from_seconds(AT),
+    };
+    assert_eq!(events, [refused]);
+}
+
+#[test]
 fn many_failures_restrict_the_account_once() {
     let statuses: Vec<_> = (1..=1_000).map(|id| failed(id, 131_042)).collect();
     let metadata = json!({"phone_number_id": NUMBER});

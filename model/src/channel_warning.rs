@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::phone::Phone;
 use crate::problem::{self, Problem, ProblemCode};
 use crate::time::Timestamp;
 
@@ -48,6 +49,9 @@ pub struct ChannelWarning {
     pub at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejection: Option<Box<Rejection>>,
+    /// The number that the warning is about, if the channel sends it to a whole business account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phone: Option<Phone>,
 }
 
 /// The rejection of a template. No read of the template returns its explanation.
@@ -99,11 +103,19 @@ impl ChannelWarning {
             code: Some(Box::new(code)),
             at,
             rejection: None,
+            phone: None,
         }
     }
 
     pub fn problem(&self) -> Problem {
         Problem::received(&*self.text, self.code.as_deref().cloned())
+    }
+
+    /// Whether the warning is for an instance with this phone number. An instance that does not
+    /// know its phone number yet gets every warning, so that it cannot miss its own.
+    pub fn concerns(&self, own: Option<Phone>) -> bool {
+        let both = self.phone.zip(own);
+        both.is_none_or(|(named, own)| named.opt_out_key() == own.opt_out_key())
     }
 
     /// Whether both come from the same callback. A warning of 0.4 has only its text to tell that.
@@ -183,6 +195,21 @@ mod tests {
 
         assert!(recent.clone().shown_at(NOW).eq((0..10).map(hours_ago)));
         assert_eq!(recent.shown_at(NOW + SHOWN_FOR).count(), 0);
+    }
+
+    #[test]
+    fn warning_that_names_a_number_spares_the_others() {
+        let phone = |text: &str| Phone::parse(text).ok();
+        let named = ChannelWarning {
+            phone: phone("+5215512345678"),
+            ..hours_ago(1)
+        };
+
+        // Meta writes Mexican numbers with and without the 1.
+        assert!(named.concerns(phone("+525512345678")));
+        assert!(!named.concerns(phone("+525512345679")));
+        assert!(named.concerns(None));
+        assert!(hours_ago(1).concerns(phone("+525512345679")));
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Passes the warnings of a channel on: to the change feed, the instance, the log and a metric.
 
+use std::sync::Arc;
+
 use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::instance::Instance;
 use zajil_transport::TransportEvent;
@@ -25,11 +27,18 @@ impl Callbacks {
     /// Writes the row last: after a failure, the repeated callback must still count as news.
     pub(super) async fn store_warning(
         &self,
-        instance: &Instance,
+        instance: &Arc<Instance>,
         warning: ChannelWarning,
     ) -> Result<(), EngineError> {
         if warning.kind.is_about_setup() {
             return self.store_setup_warning(instance, warning).await;
+        }
+        let status = self.instances.session_status(instance).await;
+        if !warning.concerns(status.phone.or(instance.phone)) {
+            // The number may have no instance, and then this is the only trace of its warning.
+            let (kind, text) = (warning.kind.label(), &*warning.text);
+            tracing::info!(instance = %instance.id, kind, text, "the channel warns another number");
+            return Ok(());
         }
         let Some(row) = self.directory.plan_warning(instance, &warning).await? else {
             return Ok(());

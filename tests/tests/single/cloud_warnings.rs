@@ -1,16 +1,18 @@
 //! Meta's warnings before a ban: every place in which a user or an operator sees them.
 
 use anyhow::Result;
-use serde_json::json;
-use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID};
+use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID, display_number};
 use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder, post_signed_webhook};
 use zajil_tests::eventually;
 use zajil_tests::metrics_page::MetricsPage;
 use zajil_tests::node::NodeOptions;
+use zajil_tests::operator::Pace;
 use zajil_tests::wait::seconds;
 use zajil_tests::webhook_receiver::WebhookReceiver;
 
 use crate::cloud_templates::{await_stored, change};
+use crate::meta_posts::{callback_of, post_twice};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeated_warning_is_reported_once_and_survives_a_restart() -> Result<()> {
@@ -59,6 +61,34 @@ async fn repeated_warning_is_reported_once_and_survives_a_restart() -> Result<()
         let output = scenario.run_command(command, &[]).await?;
         assert!(output.contains(words), "{output}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn flagged_number_is_the_only_one_with_a_warning() -> Result<()> {
+    let mut scenario = CloudScenario::start_default().await?;
+    let (operator, account) = (&scenario.operator, scenario.account.id);
+    let cloud_api = &mut scenario.cloud_api;
+    let second = cloud_api
+        .create_instance(operator, account, Pace::new(70.0, 10))
+        .await;
+    let shown = async |id: u64, field: &str| -> Value {
+        let instance = scenario.customer.get(&format!("/instances/{id}")).await;
+        instance.data()[field].take()
+    };
+    let knows_phone = async || shown(scenario.instance, "phone_number").await.is_string();
+    eventually(seconds(20), true, knows_phone).await;
+    let value = json!({ "event": "FLAGGED", "display_phone_number": display_number(1) });
+    let flagged = json!({ "field": "phone_number_quality_update", "value": value });
+
+    post_twice(&scenario, &callback_of(&[flagged])).await;
+
+    let warnings = shown(second, "channel_warnings").await;
+    assert_eq!(warnings[0]["kind"], "number_quality");
+    assert_eq!(
+        shown(scenario.instance, "channel_warnings").await,
+        json!([])
+    );
     Ok(())
 }
 

@@ -23,6 +23,9 @@ pub(super) struct AccountChange<'a> {
     message_template_name: Scalar<'a>,
     current_limit: Scalar<'a>,
     max_daily_conversations_per_business: Scalar<'a>,
+    /// What an alert is about.
+    entity_type: Scalar<'a>,
+    entity_id: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -69,9 +72,10 @@ impl AccountChange<'_> {
             .number()
             .filter(|_| can_be_outdated)
             .map(Timestamp::from_seconds);
+        let is_about_number = self.entity_type.text() == "PHONE_NUMBER";
         read.notices.push(Notice {
             account: account.into(),
-            number: None,
+            number: self.entity_id.boxed().filter(|_| is_about_number),
             events,
             stated_at,
         });

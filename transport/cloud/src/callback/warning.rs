@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 use zajil_model::channel_warning::{ChannelWarning, Rejection, WarningKind, one_line};
+use zajil_model::phone::Phone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::account::held_scope;
 use crate::metrics::UnreadNames;
-use crate::profile::rating;
+use crate::profile::{rating, shown_number};
 
 /// How far Meta's clock may be ahead. A later time is wrong, and its warning would never get old.
 const MAX_AHEAD: Duration = Duration::from_secs(3_600);
@@ -88,8 +89,19 @@ pub(super) fn read(
     let at = if at > now + MAX_AHEAD { now } else { at };
     Some(ChannelWarning {
         rejection: rejection(change).filter(|_| event == "REJECTED"),
+        phone: named_phone(event, change),
         ..ChannelWarning::new(kind, &text, at)
     })
+}
+
+/// Returns the number that a change is about. Meta also adds `phone_number` to bans and violations,
+/// although they affect the whole account.
+fn named_phone(event: &str, change: &Value) -> Option<Phone> {
+    let member = match event {
+        "PHONE_NUMBER_REMOVED" => "phone_number",
+        _ => "display_phone_number",
+    };
+    shown_number(change[member].as_str()?)
 }
 
 fn of_template(name: &str, event: &str, change: &Value) -> Verdict {

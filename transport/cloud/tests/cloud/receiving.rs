@@ -383,6 +383,19 @@ fn accounts_are_held_and_lifted() {
 }
 
 #[test]
+fn alert_about_a_number_goes_to_that_number() {
+    for (entity, number) in [("PHONE_NUMBER", Some(NUMBER)), ("BUSINESS", None)] {
+        let info = json!({"alert_severity": "WARNING", "alert_type": "PROFILE_PICTURE_LOST"});
+        let alert = json!({"entity_type": entity, "entity_id": NUMBER, "alert_info": info});
+
+        let notices = read(&post(alert));
+
+        assert_eq!(notices[0].number.as_deref(), number);
+        assert!(matches!(notices[0].events[..], [TransportEvent::Warned(_)]));
+    }
+}
+
+#[test]
 fn messaging_limits_are_reported() {
     let limit = |limit: &str, people| {
         let messaging_limit = Some(limit.into());

@@ -49,6 +49,22 @@ fn account_warns_unless_the_news_is_harmless() {
 }
 
 #[test]
+fn warning_keeps_the_number_that_it_is_about() {
+    let named = Phone::parse("+12025550100").ok();
+    for (event, member, expected) in [
+        ("FLAGGED", "display_phone_number", named),
+        ("PIN_RESET_REQUEST", "display_phone_number", named),
+        ("PIN_REQUEST_SUCCESS", "display_phone_number", named),
+        ("PHONE_NUMBER_REMOVED", "phone_number", named),
+        ("ACCOUNT_VIOLATION", "phone_number", None),
+    ] {
+        let mut change = json!({ "event": event });
+        change[member] = json!("+1 202-555-0100");
+        assert_eq!(warning(&change).unwrap().phone, expected, "{event}");
+    }
+}
+
+#[test]
 fn good_news_raises_no_warning_and_its_opposite_does() {
     let name = |decision: &str| json!({ "decision": decision, "requested_verified_name": "Shop" });
     let flow = |status: &str| json!({ "event": "FLOW_STATUS_CHANGE", "new_status": status });

@@ -14,6 +14,7 @@ mod command;
 mod components;
 mod draft;
 mod history;
+mod max_price;
 mod news;
 mod pattern;
 mod reads;
@@ -126,6 +127,9 @@ pub struct TemplateDetails {
     /// business account.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_price: Option<u64>,
+    /// The maximum price in the country with the highest multiplier, if that raises it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub raised_max_price: Option<u64>,
     /// When a read last found another text. This field and the next are Zajil's own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edited_at: Option<Timestamp>,

@@ -92,6 +92,11 @@ async fn warnings_of_language(
     let rises = own.category == Utility
         && all().any(|now| now.details.next_category.unwrap_or(now.category) == Marketing);
     let max_price = all().filter_map(|now| now.details.max_price).max();
+    let raised = all().filter_map(|now| now.details.raised_max_price).max();
+    let max_price = max_price.map(|usual| match raised {
+        Some(raised) if raised > usual => problem::max_price_raised(usual, raised),
+        _ => problem::max_price(usual),
+    });
     let mut of_senders = record.senders.iter().zip(&stored);
     let unsendable = of_senders.find_map(|(sender, now)| match now.as_ref().map(|it| it.status) {
         // A pause ends by itself, and the batch shows it as a wait.
@@ -106,14 +111,14 @@ async fn warnings_of_language(
         None => Some(problem::template_gone(&sender.name)),
     });
     let rises = rises.then(problem::price_rises);
-    let repeated = own
-        .components()
-        .repeated_quick_reply()
-        .map(problem::button_label_repeated);
+    let components = own.components();
+    let repeated = components.repeated_quick_reply();
+    let broken_link = components.link_with_encoded_variable();
     [
         rises,
-        max_price.map(problem::max_price),
-        repeated,
+        max_price,
+        repeated.map(problem::button_label_repeated),
+        broken_link.map(problem::link_has_encoded_variable),
         unsendable,
     ]
     .into_iter()

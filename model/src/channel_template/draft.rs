@@ -122,10 +122,7 @@ impl TemplateDraft {
             category: self.category,
             status: TemplateStatus::Pending,
             components: components.json().to_string().into(),
-            details: TemplateDetails {
-                max_price: price.and_then(|spec| spec["bid_amount"].as_u64()),
-                ..TemplateDetails::default()
-            },
+            details: price.map(TemplateDetails::with_prices).unwrap_or_default(),
         }
     }
 }

@@ -33,9 +33,10 @@ impl PriceCategory {
                 .filter(|byte| !b"-_ ".contains(byte))
                 .map(|letter| letter.to_ascii_lowercase())
         }
-        Self::ALL
-            .into_iter()
-            .find(|category| letters(category.label()).eq(letters(word)))
+        let is = |label: &str| letters(label).eq(letters(word));
+        let known = Self::ALL.into_iter().find(|category| is(category.label()));
+        // Meta's name for the same category if the template has a maximum price.
+        known.or_else(|| is("marketing_lite_dynamic").then_some(Self::MarketingLite))
     }
 }
 
@@ -76,5 +77,19 @@ impl Charge {
             category: category.copied().unwrap_or_default(),
             country: [first, second],
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn marketing_with_a_maximum_price_counts_as_marketing_lite() {
+        let parsed =
+            ["marketing_lite_dynamic", "MARKETING-LITE", "marketing_new"].map(PriceCategory::parse);
+
+        let lite = Some(PriceCategory::MarketingLite);
+        assert_eq!(parsed, [lite, lite, None]);
     }
 }

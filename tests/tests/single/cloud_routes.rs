@@ -3,7 +3,9 @@
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::WABA_ID;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder, appointment_template};
 use zajil_tests::customer::ids;
 use zajil_tests::load::phone_number;
@@ -160,9 +162,49 @@ async fn maximum_price_reaches_meta_and_chooses_the_route() -> Result<()> {
     let created = customer.post("/batches", &batch).await.json();
     send(&scenario, &template, Status::Read).await;
 
-    let warning = zajil_model::problem::max_price(3_000).to_string();
+    let warning = problem::max_price(3_000).to_string();
     assert_eq!(created["warnings"], json!([warning]));
     assert_eq!(answers(&scenario), ["marketing_lite"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn campaign_warns_of_a_raised_price_and_broken_link() -> Result<()> {
+    const LINK: &str = "https://shop.example/o/%7B%7B1%7D%7D";
+    let scenario = start(json!({})).await?;
+    let buttons = json!([{ "type": "URL", "text": "Open", "url": LINK }]);
+    let multipliers = json!([{ "key": "SA", "value": 5 }]);
+    let template = json!({
+        "name": "capped", "language": "en_US", "category": "MARKETING",
+        "components": [
+            { "type": "BODY", "text": "Our sale begins." },
+            { "type": "BUTTONS", "buttons": buttons },
+        ],
+        "optimization_spec": {
+            "bid_amount": 1_000, "bid_country_multiplier_overrides": multipliers,
+        },
+    });
+    let (path, customer) = (format!("{WABA_ID}/message_templates"), &scenario.customer);
+    scenario
+        .cloud_api
+        .call(Method::POST, &path, &template)
+        .await;
+    let number = json!({ "instance": scenario.instance });
+    customer
+        .post("/channel-templates/sync", &number)
+        .await
+        .expect_status(200);
+    await_stored(&scenario, "capped", "status", json!("approved")).await;
+
+    let template = json!({ "name": "capped" });
+    let batch = json!({ "name": "b", "instance": scenario.instance, "channel_template": template });
+    let created = customer.post("/batches", &batch).await.json();
+
+    let warnings = [
+        problem::max_price_raised(1_000, 5_000).to_string(),
+        problem::link_has_encoded_variable(LINK).to_string(),
+    ];
+    assert_eq!(created["warnings"], json!(warnings));
     Ok(())
 }
 

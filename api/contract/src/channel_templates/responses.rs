@@ -35,7 +35,7 @@ pub struct ListedChannelTemplate {
     /// Seconds for which Meta tries to deliver a message, if the template sets that time.
     pub message_send_ttl_seconds: Option<i32>,
     /// The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business
-    /// account.
+    /// account. A multiplier for a country can raise it.
     pub max_price: Option<u64>,
     /// What you can do if the template cannot be sent, or its quality is low.
     pub remedy: Option<String>,

@@ -73,6 +73,17 @@ impl TemplateComponents {
         Ok(changed.map_or_else(|| json.into(), |json| json.to_string().into()))
     }
 
+    /// Returns a button's link whose fixed part has an encoded variable, such as `%7B%7B1%7D%7D`.
+    /// WhatsApp Manager appends the variable itself, and encodes one that somebody has typed too.
+    /// Meta approves such a template, but never fills the encoded variable.
+    pub fn link_with_encoded_variable(&self) -> Option<&str> {
+        self.buttons().map(Button::url).find(|url| {
+            let url = url.to_ascii_uppercase();
+            url.split_once("%7B%7B")
+                .is_some_and(|(_, rest)| rest.contains("%7D%7D"))
+        })
+    }
+
     /// Returns the links that a message gives to its header and to those of its cards.
     pub fn file_links(&self) -> Vec<(MediaKind, &str)> {
         let parts = self.with_paths().into_iter();
@@ -154,6 +165,28 @@ mod tests {
         let links = Vec::from_iter(template.link_buttons(&given).iter().map(LinkButton::link));
 
         assert_eq!(links, ["https://hats.example/7", "https://shoes.example/8"]);
+    }
+
+    #[test]
+    fn encoded_variable_in_a_link_is_found() {
+        for (url, is_found) in [
+            ("https://shop.example/o/%7B%7B1%7D%7D{{1}}", true),
+            ("https://shop.example/o/%7b%7border%7d%7d", true),
+            ("https://shop.example/o/{{1}}", false),
+            (
+                "https://shop.example/?filter=%7B%22a%22%3A%7B%7D%7D&o={{1}}",
+                false,
+            ),
+        ] {
+            let buttons = json!([{ "type": "URL", "url": url }]);
+            let template = json!([{ "type": "BUTTONS", "buttons": buttons }]);
+            let template = TemplateComponents::from(template);
+
+            assert_eq!(
+                template.link_with_encoded_variable(),
+                is_found.then_some(url)
+            );
+        }
     }
 
     #[test]

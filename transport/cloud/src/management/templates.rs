@@ -1,6 +1,7 @@
 //! Reads the message templates of a business account from Meta, page by page.
 
 use serde::Deserialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use zajil_model::channel_template::{
     ChannelTemplate, TemplateCategory, TemplateDetails, TemplateStatus,
@@ -48,13 +49,7 @@ struct Item<'a> {
     rejected_reason: Scalar<'a>,
     message_send_ttl_seconds: Scalar<'a>,
     quality_score: Lenient<Quality<'a>>,
-    optimization_spec: Lenient<MaxPrice<'a>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct MaxPrice<'a> {
-    bid_amount: Scalar<'a>,
+    optimization_spec: Value,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -169,10 +164,7 @@ impl Item<'_> {
                 rejection_reason: reason.map(|reason| reason.to_ascii_lowercase().into()),
                 ttl_seconds: self.message_send_ttl_seconds.number(),
                 next_category: parse(self.correct_category.text()).filter(|next| *next != category),
-                max_price: self
-                    .optimization_spec
-                    .and_then(|spec| spec.bid_amount.number()),
-                ..TemplateDetails::default()
+                ..TemplateDetails::with_prices(&self.optimization_spec)
             },
         })
     }

@@ -11,7 +11,7 @@ use crate::connection::Connection;
 use crate::message_name::MessageName;
 use crate::person::jid_of;
 
-pub(crate) use numbers::person_of_answer;
+pub(crate) use numbers::registered_person;
 
 mod groups;
 mod numbers;

@@ -24,6 +24,8 @@ pub enum AccountKind {
 #[serde(default, deny_unknown_fields)]
 pub struct Person {
     pub not_on_whatsapp: bool,
+    /// The server takes the number for invalid, so its look-up has no address.
+    pub invalid_number: bool,
     pub receipts: Receipts,
 }
 

@@ -34,6 +34,9 @@ impl State {
                 return node("user").attr("jid", &jid).children([refusal]).build();
             }
             let account = self.account(&number);
+            if account.behaviour.invalid_number {
+                return parent("user", [node("contact").attr("type", "invalid").build()]);
+            }
             let facts = topics
                 .iter()
                 .filter_map(|topic| fact(&topic.tag, &jid, account));

@@ -33,12 +33,20 @@ struct Lookups {
     until: Timestamp,
 }
 
-pub(crate) fn person_of_answer(answer: &IsOnWhatsAppResult) -> Person {
-    Person::of(&[
-        Some(&answer.jid),
-        answer.lid.as_ref(),
-        answer.pn_jid.as_ref(),
-    ])
+/// Returns who has a number, or `None` if it is not on WhatsApp. An invalid number has no answer:
+/// the server names no address for it, and the library drops such entries.
+///
+/// # Errors
+/// The server has refused to look the number up.
+pub(crate) fn registered_person(
+    answer: Option<&IsOnWhatsAppResult>,
+) -> Result<Option<Person>, CallError> {
+    if answer.is_some_and(|answer| answer.contact_error.is_some()) {
+        return Err(CallError::Offline);
+    }
+    Ok(answer
+        .filter(|answer| answer.is_registered)
+        .map(person_of_answer))
 }
 
 pub(super) async fn check(
@@ -93,7 +101,7 @@ async fn count(store: &Store, numbers: usize, now: Timestamp) -> Result<(), Call
     store.put(Table::Singles, LOOKUPS, &lookups).map_err(failed)
 }
 
-/// The server may spell a number differently, and may leave out one that it does not know.
+/// The server may spell a number differently.
 fn find(phone: Phone, answers: &[IsOnWhatsAppResult], at: Timestamp) -> Result<Checked, CallError> {
     let about = |phone| {
         answers
@@ -101,15 +109,18 @@ fn find(phone: Phone, answers: &[IsOnWhatsAppResult], at: Timestamp) -> Result<C
             .find(|answer| person_of_answer(answer).phone() == Some(phone))
     };
     let answer = about(phone).or_else(|| phone.notations().find_map(about));
-    if answer.is_some_and(|answer| answer.contact_error.is_some()) {
-        return Err(CallError::Offline);
-    }
-    let person = answer
-        .filter(|answer| answer.is_registered)
-        .map(person_of_answer);
+    let person = registered_person(answer)?;
     Ok(Checked {
         exists: person.is_some(),
         user: person.and_then(|person| person.sender().user),
         at,
     })
+}
+
+fn person_of_answer(answer: &IsOnWhatsAppResult) -> Person {
+    Person::of(&[
+        Some(&answer.jid),
+        answer.lid.as_ref(),
+        answer.pn_jid.as_ref(),
+    ])
 }

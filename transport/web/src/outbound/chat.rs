@@ -14,7 +14,7 @@ use zajil_model::refusal::Reason;
 use zajil_transport::TransportEvent;
 
 use super::outcome::{NOT_FOUND, Outcome};
-use crate::calls::person_of_answer;
+use crate::calls::registered_person;
 use crate::connection::Connection;
 use crate::person::{Person, jid_of};
 
@@ -97,16 +97,10 @@ async fn check_number(connection: &Connection, jid: &Jid) -> Result<(), Outcome>
     let answers = contacts.is_on_whatsapp(slice::from_ref(jid)).await;
     check_open(connection)?;
     let answers = answers.map_err(|error| Outcome::of_error(&error))?;
-    let Some(answer) = answers
-        .first()
-        .filter(|answer| answer.contact_error.is_none())
-    else {
-        return Err(Outcome::temporary(problem::lookup_unanswered()));
-    };
-    if !answer.is_registered {
-        return Err(not_on_whatsapp());
-    }
-    if let Some(registered) = person_of_answer(answer).number {
+    let person = registered_person(answers.first())
+        .map_err(|_| Outcome::temporary(problem::lookup_unanswered()))?
+        .ok_or_else(not_on_whatsapp)?;
+    if let Some(registered) = person.number {
         connection.store.note_registered(jid, &registered).await?;
     }
     Ok(())

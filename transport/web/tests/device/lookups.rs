@@ -51,6 +51,18 @@ async fn only_an_unregistered_number_fails_for_good() {
 }
 
 #[tokio::test]
+async fn invalid_number_fails_at_once() {
+    let rig = Rig::without_phones().await;
+    let invalid = Person {
+        invalid_number: true,
+        ..Person::default()
+    };
+    rig.server.set_person(ALI, invalid);
+
+    assert_eq!(rig.refusal(ALI).await, (Permanent(NoSuchRecipient), 404));
+}
+
+#[tokio::test]
 async fn backoff_inside_a_result_is_kept() {
     let mut rig = Rig::with_phones().await;
     synced(&rig, Done, Done).await;

@@ -21,8 +21,9 @@ use crate::output::{self, shown};
 /// A code lasts at least 20 seconds, and the result of a scan should appear at once.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-const STEPS: &str =
-    "On the phone, open WhatsApp > Linked devices > Link a device, and scan this code.";
+/// WhatsApp answers the first scan of some accounts with an error and a new code.
+const STEPS: &str = "On the phone, open WhatsApp > Linked devices > Link a device, and scan this \
+                     code.\nIf the phone reports an error, scan the new code.";
 
 /// Black on white in every theme, because cameras need that contrast.
 const PAPER: Style = Style::new().color256(16).on_color256(231);

@@ -1,4 +1,4 @@
-//! Restrictions that Meta enforces on the simulated account.
+//! Restrictions and payment problems of the simulated account.
 
 use std::collections::BTreeMap;
 
@@ -26,6 +26,12 @@ impl Simulator {
         Ok(())
     }
 
+    /// Whether a message costs money that the account cannot pay.
+    pub(crate) fn cannot_pay(&self, is_template: bool) -> bool {
+        let setup = self.setup.read();
+        setup.lacks_payment_method && (is_template || setup.has_used_free_replies)
+    }
+
     pub(crate) fn check_call_limit(&self) -> Result<(), ApiError> {
         if self.setup.read().is_call_limit_reached {
             return Err(ApiError::with_details(
@@ -43,6 +49,16 @@ impl Simulator {
             setup
                 .health
                 .push(json!({"entity_type": "WABA", "can_send_message": status}));
+        }
+        if setup.lacks_payment_method {
+            let error = json!({
+                "error_code": 141_006,
+                "error_description": "The payment method has an error, which blocks templates.",
+                "possible_solution": "Add a new payment method to the account.",
+            });
+            let entity =
+                json!({"entity_type": "WABA", "can_send_message": "BLOCKED", "errors": [error]});
+            setup.health.push(entity);
         }
         setup.health_status()
     }

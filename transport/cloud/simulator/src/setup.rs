@@ -27,6 +27,11 @@ pub(crate) struct Setup {
     pub(crate) health: Vec<Value>,
     /// What `health_status` says of the account under an enforced restriction.
     pub(crate) restricted_health: String,
+    /// Whether the account has no valid payment method. Its health shows that. Templates are still
+    /// accepted, and then fail with error 131042 in a callback.
+    pub(crate) lacks_payment_method: bool,
+    /// Whether the free replies of the month are used up, so that replies need a payment method, too.
+    pub(crate) has_used_free_replies: bool,
     /// Whether reads of the account's templates and apps are refused, with error 80008.
     pub(crate) is_call_limit_reached: bool,
     /// Whether the WhatsApp Business app uses the numbers, too, which lowers their rate.
@@ -75,6 +80,8 @@ impl Default for Setup {
             status: "CONNECTED".to_owned(),
             health: vec![number],
             restricted_health: "BLOCKED".to_owned(),
+            lacks_payment_method: false,
+            has_used_free_replies: false,
             is_call_limit_reached: false,
             is_on_biz_app: false,
             requires_proof: false,

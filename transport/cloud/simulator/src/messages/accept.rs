@@ -44,6 +44,9 @@ pub(super) fn accept(
     check_messaging_account(simulator, request)?;
     simulator.check_restrictions(category != "service")?;
     let mut faults = select_faults(simulator, number, request, &person);
+    if simulator.cannot_pay(category != "service") {
+        faults.add(Fault::Failed { code: 131_042 });
+    }
     if lacks_file(simulator, number, request) {
         faults.add(Fault::Failed { code: 131_053 });
     }

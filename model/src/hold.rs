@@ -1,8 +1,9 @@
 //! Send holds: after the messaging service (channel) refused a message, the WhatsApp number
 //! (instance) stops sending similar messages for a while.
 //!
-//! Other messages continue. A hold ends at a fixed time, or earlier if the channel lifts it. If the
-//! reason persists, the next refusal renews it.
+//! Other messages continue. A hold that passes by itself ends at a fixed time, or earlier if the
+//! channel lifts it. A hold that [awaits evidence](Hold::awaits_evidence) lasts until its [`review`]
+//! ends it.
 
 use std::time::Duration;
 
@@ -18,6 +19,10 @@ pub mod review;
 /// time. If a further hold is added, the hold that ends first is dropped. The next refusal with the
 /// same scope sets the dropped hold again.
 pub const MAX_HOLDS: usize = 256;
+
+/// Time between two trials while somebody has to pay, or to repair the setup of a number. That
+/// takes minutes, and each trial that comes too early fails a message.
+pub const REPAIR_INTERVAL: Duration = Duration::from_secs(600);
 
 crate::listed_enum! {
     /// The messages that a refusal affects.
@@ -35,6 +40,18 @@ crate::listed_enum! {
         /// Messages to people who have not written first.
         FirstContacts => "first_contacts",
         Marketing => "marketing",
+    }
+}
+
+impl HoldScope {
+    /// Returns the scope to hold after the refusal of a template. An account that cannot pay still
+    /// has some free replies, so replies wait only after the channel has refused one.
+    #[must_use]
+    pub const fn after_template(self, reason: Reason) -> Self {
+        match (self, reason) {
+            (Self::Account, Reason::PaymentRequired) => Self::FirstContacts,
+            _ => self,
+        }
     }
 }
 
@@ -133,6 +150,19 @@ impl Hold {
     /// Whether the channel stated the hold, instead of refusing a message.
     pub const fn is_announced(&self) -> bool {
         self.failure.code == 0
+    }
+
+    /// Whether the clock must not end the hold. The channel may accept the messages and report their
+    /// failure later, so a wrong end would fail the whole queue. Bad credentials need no such care,
+    /// because the channel refuses them in its response.
+    pub const fn awaits_evidence(&self) -> bool {
+        let reason = self.failure.reason;
+        matches!(reason, Reason::Restricted | Reason::PaymentRequired) && !self.is_announced()
+    }
+
+    /// Whether the health of the number or a trial can end the hold.
+    pub fn is_reviewed(&self) -> bool {
+        self.is_restriction() || self.awaits_evidence()
     }
 
     /// Whether the status of a template is the cause, so that a read of it shows the end. Other
@@ -258,6 +288,10 @@ impl Holds {
 
     pub fn restrictions(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {
         self.active(now).filter(|hold| hold.is_restriction())
+    }
+
+    pub fn reviewed(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {
+        self.active(now).filter(|hold| hold.is_reviewed())
     }
 
     pub fn active(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {

@@ -37,6 +37,7 @@ mod invisible;
 pub mod late_errors;
 pub mod lease;
 pub mod lifecycle;
+pub mod login_codes;
 pub mod marketing_cap;
 pub mod message;
 pub mod opt_out;

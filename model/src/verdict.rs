@@ -129,7 +129,7 @@ impl NumberFacts {
             return Some(cause.into());
         }
         match &self.hold {
-            Some(hold) if !(self.seeks_trial && hold.is_restriction()) => {
+            Some(hold) if !(self.seeks_trial && hold.is_reviewed()) => {
                 Some(Cause::NumberHold.until(Some(hold.until)))
             }
             _ => self.is_probing.then(|| Cause::Outage.until(self.probes_at)),

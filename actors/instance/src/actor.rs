@@ -30,6 +30,7 @@ use tokio::sync::Mutex;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::late_errors::LateErrors;
+use zajil_model::login_codes::LoginCodes;
 use zajil_model::pace::silent_from;
 use zajil_model::time::{Mono, Timestamp};
 
@@ -93,6 +94,7 @@ mod idle;
 mod in_flight;
 mod inbox;
 mod links;
+mod login_codes;
 mod message;
 mod message_window;
 mod obstacle;
@@ -170,6 +172,7 @@ pub struct InstanceState {
     notes: ChannelNotes,
     linked: links::NewLinks,
     late_errors: LateErrors,
+    codes: LoginCodes,
     claims: OpenClaims,
     /// Messages without an answer, each with the time until which the channel may still report its
     /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
@@ -251,6 +254,7 @@ impl Actor for InstanceActor {
             notes: ChannelNotes::default(),
             linked: links::NewLinks::default(),
             late_errors: LateErrors::default(),
+            codes: LoginCodes::default(),
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
             delivered: Vec::new(),
@@ -288,6 +292,7 @@ impl Actor for InstanceActor {
         state.me.begin_turn();
         state.outcomes.begin_turn();
         state.daily_limit.advance(state.me.now());
+        state.renew_holds();
         state.queue_checks.on_message(&msg);
         state.process_deliveries();
         // Before anything is sent: a refusal or a hold may have waited for this turn.
@@ -343,12 +348,13 @@ impl Drop for InstanceState {
 impl InstanceState {
     /// Starts the first reads of a new actor, and opens its session.
     fn start(&mut self, parts: Vec<BatchId>) {
-        self.me.publish_holds(self.holds.active(self.me.now()));
         self.me.read_opt_outs();
         for batch in parts {
             self.read_part(batch);
         }
         self.schedule.request_read();
+        self.renew_holds();
+        self.me.publish_holds(self.holds.active(self.me.now()));
         self.apply_budget();
         self.session.start(&self.me);
     }

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
-use zajil_model::hold::Hold;
+use zajil_model::hold::{HeldContent, Hold, HoldScope, REPAIR_INTERVAL};
 use zajil_model::instance::Instance;
+use zajil_model::message::Purpose;
 use zajil_model::refusal::{Failure, Reason, Refusal};
-use zajil_storage::StoreError;
+use zajil_model::wa_id::WaId;
+use zajil_storage::{MessageRecord, StoreError};
 use zajil_transport::wamid::shared_part;
 use zajil_transport::{SessionEvent, TransportEvent};
 
@@ -33,7 +35,9 @@ impl Callbacks {
             if is_effect(&event) {
                 resolved.extend(self.resolve_effect(instance, event).await?);
             } else {
+                let hold = self.hold_of_replies(instance, &event).await?;
                 resolved.push(event);
+                resolved.extend(hold);
             }
         }
         Ok(resolved)
@@ -99,14 +103,7 @@ impl Callbacks {
         else {
             return Ok(None);
         };
-        let id = self.node.wa_key.message_id(wa_id);
-        let Some(id) = id.filter(|id| id.issuing_shard() == instance.id.shard()) else {
-            return Ok(None);
-        };
-        let record = self.node.store.message(id).await?;
-        let record = record
-            .filter(|record| record.chunk.instance == instance.id && !record.state.by_channel);
-        let Some(record) = record else {
+        let Some(record) = self.newly_failed(instance, wa_id).await? else {
             return Ok(None);
         };
         let Refusal::Hold { scope, seconds } = refusal else {
@@ -119,5 +116,58 @@ impl Callbacks {
         let until = self.node.clock.now() + Duration::from_secs(seconds.into());
         let hold = Hold::from_refusal(scope, record.message(), Failure { reason, code }, until);
         Ok(hold.map(|hold| TransportEvent::Session(SessionEvent::Restricted(hold))))
+    }
+
+    /// Returns a hold of all messages if a reply has failed for a payment problem. The hold that the
+    /// channel reports [affects only templates](HoldScope::after_template).
+    async fn hold_of_replies(
+        &self,
+        instance: &Instance,
+        event: &TransportEvent,
+    ) -> Result<Option<TransportEvent>, StoreError> {
+        let TransportEvent::Refused {
+            wa_id,
+            refusal: Refusal::Permanent(reason),
+            code,
+            at,
+        } = *event
+        else {
+            return Ok(None);
+        };
+        let (channels, failure) = (self.directory.channels(), Failure { reason, code });
+        let reason = channels.advice(instance.transport, failure).reason;
+        let until = at + REPAIR_INTERVAL;
+        if reason != Reason::PaymentRequired || until <= self.node.clock.now() {
+            return Ok(None);
+        }
+        let is_reply = |record: &MessageRecord| {
+            !HeldContent::of(record.message(), Purpose::Service).needs_no_window
+        };
+        let reply = self.newly_failed(instance, wa_id).await?.filter(is_reply);
+        Ok(reply.map(|_| {
+            TransportEvent::Session(SessionEvent::Restricted(Hold {
+                scope: HoldScope::Instance,
+                template: None,
+                failure: Failure { reason, code },
+                until,
+            }))
+        }))
+    }
+
+    /// Returns the message of a failure, unless the channel has reported that failure before.
+    async fn newly_failed(
+        &self,
+        instance: &Instance,
+        wa_id: WaId,
+    ) -> Result<Option<MessageRecord>, StoreError> {
+        let id = self.node.wa_key.message_id(wa_id);
+        let Some(id) = id.filter(|id| id.issuing_shard() == instance.id.shard()) else {
+            return Ok(None);
+        };
+        let record = self.node.store.message(id).await?;
+        Ok(
+            record
+                .filter(|record| record.chunk.instance == instance.id && !record.state.by_channel),
+        )
     }
 }

@@ -28,6 +28,7 @@ mod identity;
 mod languages;
 mod listing;
 mod marketing_cap;
+mod payment;
 mod priority;
 mod repeats;
 mod restore;

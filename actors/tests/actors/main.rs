@@ -25,6 +25,7 @@ mod filling;
 mod hand_over;
 mod held;
 mod keys;
+mod login_codes;
 mod lost;
 mod many_numbers;
 mod media;

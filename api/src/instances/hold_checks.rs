@@ -24,6 +24,9 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
     }
     let check = |hold: &Hold| {
         let advice = |failure| api.channels().advice(instance.transport, failure);
+        // Unless the health still shows the problem, somebody may just have paid.
+        let may_be_paid =
+            hold.failure.reason == Reason::PaymentRequired && step == Some(NextStep::Trial);
         let is_passing = matches!(hold.failure.reason, Reason::Throttled | Reason::Temporary);
         Check {
             name: "hold".into(),
@@ -31,6 +34,8 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
             finding: finding(hold),
             remedy: if hold.is_restriction() {
                 Some(next_step(step))
+            } else if may_be_paid {
+                Some(problem::hold_on_trial())
             } else {
                 super::waits::remedy_of_hold(hold, advice)
             },

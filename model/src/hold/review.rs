@@ -1,19 +1,26 @@
-//! Finds out whether a restriction has ended early, which a channel need not announce.
+//! Finds out whether a restriction or a payment problem has ended, which a channel need not announce.
 //!
-//! The health of the number decides. Where it cannot tell, one waiting message is sent as a trial.
+//! While the health of the number shows the problem, its messages wait. Otherwise, one waiting message
+//! is sent as a trial, and the others follow if it leaves.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{HeldContent, Hold, HoldScope, Holds};
+use super::{HeldContent, Hold, HoldScope, Holds, REPAIR_INTERVAL};
+use crate::refusal::{Failure, Reason};
 use crate::time::Timestamp;
+
+mod renewal;
 
 /// Time between two reads for a hold. Twenty held numbers use 240 of Meta's 5,000 calls an hour.
 pub const REVIEW_INTERVAL: Duration = Duration::from_secs(300);
 
-/// Minimum time between two trials of a number, so that they put no pressure on a restriction.
+/// Time between two trials of a restricted number, so that they put no pressure on the restriction.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// How long a block counts while the health cannot be read. A single failed read causes no trial.
+const BLOCK_COUNTS_FOR: Duration = Duration::from_secs(600);
 
 /// Whether a number may send, in the words of its channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +28,8 @@ pub enum Health {
     Available,
     /// The limit may be the restriction, or another, such as that of an unverified business.
     Limited,
-    Blocked,
+    /// The reason is `PaymentRequired` or `Restricted`. The code is 0 if the channel names none.
+    Blocked(Failure),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +41,23 @@ pub struct HealthRead {
     pub is_asked: bool,
 }
 
-/// What happens next with the restrictions of a number.
+impl HealthRead {
+    /// Returns the hold for a block that an operator's read has found before any message failed.
+    pub fn new_hold(&self, holds: &Holds, now: Timestamp) -> Option<Hold> {
+        let Some(Health::Blocked(failure)) = self.health else {
+            return None;
+        };
+        let hold = Hold {
+            scope: HoldScope::FirstContacts,
+            template: None,
+            failure,
+            until: now + REPAIR_INTERVAL,
+        };
+        (self.is_asked && hold.awaits_evidence() && !holds.has_wide_review(now)).then_some(hold)
+    }
+}
+
+/// What happens next with the reviewed holds of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NextStep {
     Confirmed,
@@ -52,6 +76,26 @@ pub struct HoldHistory {
     tried_at: Option<Timestamp>,
     /// Whether the last known health was [`Health::Blocked`].
     is_confirmed: bool,
+    /// The last read of a block that has not ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    blocked: Option<Block>,
+    /// The read that found a block gone, unless a message has been refused since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recovered: Option<Block>,
+    /// Whether only the health speaks for the hold. The health may be wrong about a number, so one
+    /// message is tried in spite of it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_unproven: bool,
+    /// Whether each hold that awaits evidence is removed when it ends. Up to version 0.6, holds
+    /// stayed in the list after their time.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    removes_ended: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Block {
+    reason: Reason,
+    read_at: Timestamp,
 }
 
 impl HoldHistory {
@@ -72,64 +116,152 @@ impl HoldHistory {
         self.ended.is_repeated_by(hold)
     }
 
-    /// Notes a restriction that is about to be added to `holds`.
+    /// Notes a reviewed hold that is about to be added to `holds`.
     pub fn on_restricted(&mut self, holds: &Holds, now: Timestamp) {
+        let is_first = holds.reviewed(now).next().is_none();
         self.restricted_at = Some(now);
-        self.is_confirmed &= holds.restrictions(now).next().is_some();
+        self.is_confirmed &= !is_first;
+        self.blocked = self.blocked.filter(|_| !is_first);
+        (self.recovered, self.is_unproven) = (None, false);
+        self.removes_ended = true;
+    }
+
+    pub const fn is_unproven(&self) -> bool {
+        self.is_unproven
+    }
+
+    pub const fn set_unproven(&mut self, is_unproven: bool) {
+        self.is_unproven = is_unproven;
     }
 
     pub const fn on_tried(&mut self, now: Timestamp) {
         self.tried_at = Some(now);
     }
 
-    /// Returns the scopes whose restrictions have ended.
+    pub fn on_health(&mut self, read: HealthRead, now: Timestamp) {
+        let block = |reason| Block {
+            reason,
+            read_at: now,
+        };
+        match read.health {
+            Some(Health::Blocked(failure)) => {
+                (self.blocked, self.recovered) = (Some(block(failure.reason)), None);
+                self.is_confirmed = true;
+            }
+            Some(_) if self.is_current(read) => {
+                let ended = self.blocked.take().map(|ended| block(ended.reason));
+                self.recovered = ended.or(self.recovered);
+                self.is_confirmed = false;
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the scopes of the announced restrictions that a read ends. Call this before
+    /// [`Self::on_health`].
     ///
     /// The health does not show every restriction, and a wrong end would send a whole campaign
     /// into one. So it counts only if it has shown this one before.
-    pub fn on_health(&mut self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
-        let is_current = self.restricted_at <= Some(read.begun_at);
-        let Some(health) = read
-            .health
-            .filter(|health| is_current || *health == Health::Blocked)
-        else {
-            return Vec::new();
-        };
-        let was_confirmed = std::mem::replace(&mut self.is_confirmed, health == Health::Blocked);
-        let is_shown = |hold: &Hold| {
-            was_confirmed && (hold.is_announced() || hold.scope == HoldScope::Account)
-        };
-        holds
-            .restrictions(now)
-            .filter(|hold| health == Health::Available && is_shown(hold))
+    pub fn lifted_by(&self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
+        let is_lifted =
+            self.is_confirmed && self.is_current(read) && read.health == Some(Health::Available);
+        let lifted = holds.restrictions(now).filter(|hold| hold.is_announced());
+        lifted
+            .filter(|_| is_lifted)
             .map(|hold| hold.scope)
             .collect()
     }
 
-    /// Unless an operator asks, the start of a restriction counts as its first trial.
-    pub fn next_step(&self, is_asked: bool, now: Timestamp) -> NextStep {
+    /// Returns the scopes whose cause the health has shown, and no longer shows. They end without a
+    /// trial if no message is there to be one. The health never shows complaints about marketing.
+    pub fn repaired(&self, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
+        let reason = self.recovered.map(|block| block.reason);
+        let is_repaired = |hold: &&Hold| {
+            hold.awaits_evidence()
+                && hold.scope != HoldScope::Marketing
+                && Some(hold.failure.reason) == reason
+        };
+        let repaired = holds.active(now).filter(is_repaired);
+        repaired.map(|hold| hold.scope).collect()
+    }
+
+    /// Whether the health says that every trial would fail.
+    pub fn is_blocked(&self, holds: &Holds, now: Timestamp) -> bool {
+        (self.is_confirmed && holds.has_announced_restriction(now))
+            || holds.reviewed(now).all(|hold| self.blocks(hold, now))
+    }
+
+    /// Unless an operator asks, the start of a hold counts as its first trial. An announced
+    /// restriction gets one trial an hour, however often an operator asks.
+    pub fn next_step(&self, is_asked: bool, holds: &Holds, now: Timestamp) -> NextStep {
+        let has_recovered = self.recovered.map(|block| block.read_at) > self.tried_at;
+        let is_due = has_recovered || (is_asked && !holds.has_announced_restriction(now));
+        let interval = match holds.restrictions(now).next() {
+            Some(_) => TRIAL_INTERVAL,
+            None => REPAIR_INTERVAL,
+        };
         let last = self.tried_at.max(self.restricted_at.filter(|_| !is_asked));
-        match last.map(|at| at + TRIAL_INTERVAL) {
-            _ if self.is_confirmed => NextStep::Confirmed,
-            Some(at) if at > now => NextStep::TrialAt(at),
+        match last.map(|at| at + interval) {
+            _ if !self.is_unproven && self.is_blocked(holds, now) => NextStep::Confirmed,
+            Some(at) if at > now && !is_due && !self.is_unproven => NextStep::TrialAt(at),
             _ => NextStep::Trial,
         }
     }
-}
 
-impl Holds {
     /// Returns the scopes that a message with this content would put to the test. `None` if it is
-    /// no fit trial: its refusal as marketing would hide the end of a wider restriction.
-    pub fn tested_by(&self, content: &HeldContent<'_>, now: Timestamp) -> Option<Vec<HoldScope>> {
-        let holding = self.active(now).filter(|hold| hold.affects(content));
-        let scopes = holding.map(|hold| hold.is_restriction().then_some(hold.scope));
+    /// no fit trial: the health says that it would fail, or its refusal as marketing would hide the
+    /// end of a wider restriction.
+    pub fn tested_by(
+        &self,
+        content: &HeldContent<'_>,
+        holds: &Holds,
+        now: Timestamp,
+    ) -> Option<Vec<HoldScope>> {
+        let may_test =
+            |hold: &Hold| hold.is_reviewed() && (self.is_unproven || !self.blocks(hold, now));
+        let holding = holds.active(now).filter(|hold| hold.affects(content));
+        let scopes = holding.map(|hold| may_test(hold).then_some(hold.scope));
         let scopes: Vec<HoldScope> = scopes.collect::<Option<_>>()?;
         (scopes.len() == 1 || !scopes.contains(&HoldScope::Marketing)).then_some(scopes)
     }
 
-    /// Whether a hold would cut a restriction short by replacing it. Only an announcement may.
+    /// Whether the health says that all messages of a hold would fail. A payment problem says
+    /// nothing about replies that wait for another reason.
+    fn blocks(&self, hold: &Hold, now: Timestamp) -> bool {
+        let is_of_templates = matches!(hold.scope, HoldScope::FirstContacts | HoldScope::Marketing);
+        self.blocked.is_some_and(|Block { reason, read_at }| {
+            now < read_at + BLOCK_COUNTS_FOR
+                && (reason != Reason::PaymentRequired
+                    || reason == hold.failure.reason
+                    || is_of_templates)
+        })
+    }
+
+    fn is_current(&self, read: HealthRead) -> bool {
+        self.restricted_at <= Some(read.begun_at)
+    }
+}
+
+impl Holds {
+    /// Whether a hold would cut a reviewed one short by replacing it. Only an announcement may, and
+    /// a hold that awaits evidence also gives way to another that needs a person.
     pub fn outlast(&self, hold: &Hold, now: Timestamp) -> bool {
-        let is_longer = |other: &Hold| other.is_same(hold) && other.until >= hold.until;
-        !(hold.is_restriction() && hold.is_announced()) && self.restrictions(now).any(is_longer)
+        let is_longer = |other: &Hold| {
+            (other.is_restriction() && other.until >= hold.until)
+                || (other.awaits_evidence() && !hold.needs_person(now))
+        };
+        let mut same = self.active(now).filter(|other| other.is_same(hold));
+        !(hold.is_restriction() && hold.is_announced()) && same.any(is_longer)
+    }
+
+    pub fn has_announced_restriction(&self, now: Timestamp) -> bool {
+        self.restrictions(now).any(Hold::is_announced)
+    }
+
+    /// Whether a reviewed hold affects all templates.
+    fn has_wide_review(&self, now: Timestamp) -> bool {
+        let mut reviewed = self.reviewed(now);
+        reviewed.any(|hold| hold.scope != HoldScope::Marketing)
     }
 
     /// Whether a refusal only repeats an announced restriction of first contacts. Its code names

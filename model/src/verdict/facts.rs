@@ -21,7 +21,7 @@ pub struct NumberFacts {
     pub lacks_opt_outs: bool,
     /// The hold of the whole number or its business account.
     pub hold: Option<Hold>,
-    /// Whether one message may pass a restriction as a [trial](crate::trial).
+    /// Whether one message may pass a reviewed hold as a [trial](crate::trial).
     pub seeks_trial: bool,
     /// Attempts end without an outcome, so at most one message is in flight.
     pub has_outage: bool,

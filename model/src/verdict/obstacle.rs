@@ -38,9 +38,11 @@ impl Deadline {
             cap: number.cap.filter(is_late),
             ..NumberFacts::default()
         };
+        // A number that sends only login codes needs one of them as its trial.
+        let is_on_trial = |hold: &Hold| number.seeks_trial && hold.awaits_evidence();
         let holds = holds
             .active(self.now)
-            .filter(|hold| hold.affects(content) && self.lasts(hold));
+            .filter(|hold| hold.affects(content) && self.lasts(hold) && !is_on_trial(hold));
         let message = MessageFacts {
             // A hold of the whole number says more than one of its template.
             hold: holds.min_by_key(|hold| hold.template.is_some()),

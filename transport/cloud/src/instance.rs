@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use http::{Method, Uri};
 use tokio_util::sync::CancellationToken;
-use zajil_model::hold::HoldScope;
+use zajil_model::hold::{HeldContent, HoldScope};
 use zajil_model::id::InstanceId;
 use zajil_model::message::Payload;
 use zajil_model::phone::Phone;
-use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_tasks::boxed;
 use zajil_transport::event_queue::EventQueue;
@@ -32,7 +32,7 @@ use crate::service_errors::{Attempt, ServiceErrors};
 use crate::shared::Shared;
 use crate::slots::Slots;
 use crate::suspects::{Exchange, MessageKind, Suspects};
-use crate::{events, payload};
+use crate::{advice, events, payload};
 
 mod media;
 mod reference;
@@ -243,7 +243,7 @@ impl Instance {
         };
         self.release(1);
         if !frame.is_trial {
-            self.hold_account(outcome);
+            self.hold_account(&frame, outcome);
         }
         let at = self.shared.clock.now();
         self.report(events::of(&frame, outcome, particulars, at).collect());
@@ -290,15 +290,22 @@ impl Instance {
         self.suspects.note(outcome, exchange)
     }
 
-    /// Holds the whole account if Meta refused the message because of the account. So the other
-    /// instances of the account wait, too.
-    fn hold_account(&self, outcome: Outcome) {
-        if let Outcome::Refused { refusal, code } = outcome
-            && let Refusal::Hold {
-                scope: HoldScope::Account,
-                seconds,
-            } = refusal
-        {
+    /// Holds the whole account if Meta would refuse all its messages. So the other instances of the
+    /// account wait, too.
+    fn hold_account(&self, frame: &Outbound, outcome: Outcome) {
+        let Outcome::Refused {
+            refusal: Refusal::Hold { mut scope, seconds },
+            code,
+        } = outcome
+        else {
+            return;
+        };
+        let message = frame.message.get();
+        if HeldContent::of(message.message(), message.purpose()).needs_no_window {
+            let reason = Reason::Restricted;
+            scope = scope.after_template(advice::of(Failure { reason, code }).reason);
+        }
+        if scope == HoldScope::Account {
             let until = self.shared.clock.mono() + Duration::from_secs(seconds.into());
             self.shared.holds.add(&self.number.account, code, until);
         }

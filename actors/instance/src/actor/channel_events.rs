@@ -86,6 +86,9 @@ impl InstanceState {
                     && (source == Source::Callback || !self.is_overtaken(id))
                 {
                     self.on_acked(id, at, MessageEvent::Acked);
+                    if source == Source::Callback && self.review.is_sent_trial(id) {
+                        self.pass_trial(now);
+                    }
                 }
             }
             TransportEvent::HeldBack { wa_id, at } => {

@@ -120,7 +120,13 @@ impl InstanceState {
             bytes: message.size_bytes(),
             item,
         };
-        self.window.push(ready, now)
+        let replaced = self.note_code(&ready, now);
+        let is_added = self.window.push(ready, now);
+        let Some(replaced) = replaced else {
+            return is_added;
+        };
+        self.drop_if_replaced(replaced, now);
+        self.window.get(id).is_some()
     }
 
     fn has_unconfirmed(&self, recipient: &Address) -> bool {

@@ -101,6 +101,11 @@ impl Faults {
         self.watch.lock().has_failures()
     }
 
+    /// Whether callbacks tell what becomes of a message after its ack.
+    pub(super) fn hears(&self, now: Timestamp) -> bool {
+        self.watch.lock().silence.hears(now)
+    }
+
     pub(super) fn saved(&self, now: Timestamp) -> Option<SavedSilence> {
         self.watch.lock().silence.saved(now)
     }

@@ -30,7 +30,11 @@ pub(super) struct HoldReview {
     health_due: Timestamp,
     templates_due: Timestamp,
     trial: Trial,
+    /// Until this time, only the row of a batch can become the trial.
+    rows_first_until: Option<Timestamp>,
     sent: Option<SentTrial>,
+    /// Whether the channel has accepted the last trial, and then reported nothing.
+    was_unreported: bool,
 }
 
 impl HoldReview {
@@ -44,7 +48,9 @@ impl HoldReview {
             health_due: me.now(),
             templates_due: me.now(),
             trial: Trial::default(),
+            rows_first_until: None,
             sent: None,
+            was_unreported: false,
         }
     }
 
@@ -65,13 +71,23 @@ impl HoldReview {
             self.history.on_ended(hold.clone(), now);
             return false;
         }
-        if hold.is_restriction() {
+        if hold.is_reviewed() {
             self.history.on_restricted(holds, now);
+            self.was_unreported = false;
             self.end_trial();
         } else if hold.is_of_stopped_template(now) {
             self.templates_due = now + REVIEW_INTERVAL;
         }
         true
+    }
+
+    pub(super) fn needs_renewal(&self, holds: &Holds, now: Timestamp) -> bool {
+        self.applies && holds.needs_renewal(now)
+    }
+
+    /// Returns whether the holds have changed.
+    pub(super) fn renew(&mut self, holds: &mut Holds, has_messages: bool, now: Timestamp) -> bool {
+        self.history.renew(holds, has_messages, now)
     }
 
     /// Notes that a hold delays a message. While messages wait for a template that the channel has
@@ -84,10 +100,15 @@ impl HoldReview {
         }
     }
 
-    /// Returns when the health has to be read, or the trial counts as passed.
+    /// Returns when the health has to be read, a hold renewed, or the trial chosen or judged.
     pub(super) fn wakes_at(&self, holds: &Holds, now: Timestamp) -> Option<Timestamp> {
         let due = self.is_needed(holds, now).then_some(self.health_due)?;
-        Some(self.trial_passes_at().map_or(due, |at| at.min(due)))
+        let others = [
+            self.report_due(),
+            self.rows_first_until,
+            holds.renews_at(now),
+        ];
+        others.into_iter().flatten().chain([due]).min()
     }
 
     /// Whether the actor has to stay, to verify a hold or to notice new settings that end it.
@@ -97,7 +118,7 @@ impl HoldReview {
     }
 
     fn is_needed(&self, holds: &Holds, now: Timestamp) -> bool {
-        self.applies && holds.restrictions(now).next().is_some()
+        self.applies && holds.reviewed(now).next().is_some()
     }
 
     /// A read ends the holds of the templates that it finds approved.
@@ -133,16 +154,19 @@ impl InstanceState {
     pub(super) fn review_when_due(&mut self, now: Timestamp) {
         if !self.is_under_review(now) {
             self.review.end_trial();
-        } else if self.review.trial_passes_at().is_some_and(|at| at <= now) {
-            self.pass_trial(now);
+        } else if self.review.report_due().is_some_and(|at| at <= now) {
+            self.on_trial_unreported(now);
+        } else if self.review.rows_first_until.is_some_and(|at| at <= now) {
+            self.review.rows_first_until = None;
+            self.on_lifted(now);
         } else if self.review.health_due <= now {
             self.review.read_health(&self.me, false, None);
         }
     }
 
-    /// Verifies the restrictions for an operator. The reply is `None` if there are none to verify.
+    /// Reads the health for an operator. The reply is `None` if no hold is left to verify.
     pub(super) fn review_now(&mut self, reply: Option<Sender<Option<NextStep>>>) {
-        if self.is_under_review(self.me.now()) {
+        if self.review.applies && !self.housekeeping.is_draining() {
             self.review.read_health(&self.me, true, reply);
         } else if let Some(reply) = reply {
             answer(reply, None);
@@ -152,38 +176,63 @@ impl InstanceState {
     /// Reacts to new settings or a reconnect, which may follow the removal of a cause. Holds that
     /// cannot be verified end: if their cause remains, the next refusal adds them again.
     pub(super) fn reconsider_holds(&mut self, now: Timestamp) {
+        let has_messages = self.has_messages();
         for hold in self.holds.active(now) {
-            let is_verified = self.review.applies && hold.is_restriction();
+            let is_verified = self.review.applies
+                && (hold.is_restriction() || (hold.awaits_evidence() && has_messages));
             if !is_verified && matches!(hold.scope, HoldScope::Instance | HoldScope::Account) {
                 self.lift_hold(hold.scope, None, now);
             } else if let Some((name, _)) = hold.template {
                 self.review.ask_for_templates(&self.me, Some(name));
             }
         }
-        self.review_now(None);
+        if self.is_under_review(now) {
+            self.review_now(None);
+        }
     }
 
     pub(super) fn on_health(&mut self, read: HealthRead, reply: Option<Sender<Option<NextStep>>>) {
         let now = self.me.now();
-        for scope in self.review.history.on_health(read, self.holds.saved(), now) {
-            self.end_restriction(scope, now);
+        if let Some(hold) = read.new_hold(self.holds.saved(), now) {
+            self.add_hold(hold, now);
+            self.review.history.set_unproven(true);
+        }
+        let mut ended = self.review.history.lifted_by(read, self.holds.saved(), now);
+        self.review.history.on_health(read, now);
+        if !self.has_due_messages(now) {
+            ended.extend(self.review.history.repaired(self.holds.saved(), now));
+        }
+        for scope in ended {
+            self.end_reviewed_hold(scope, now);
         }
         self.housekeeping.request_checkpoint();
-        let mut next_step = self.review.history.next_step(read.is_asked, now);
-        match next_step {
-            NextStep::Confirmed => self.review.end_trial(),
-            NextStep::Trial => {
-                if self.review.open_trial(now) {
-                    self.on_lifted(now);
-                }
-            }
-            NextStep::TrialAt(_) if self.review.trial_passes_at().is_some() => {
-                next_step = NextStep::Trial;
-            }
-            NextStep::TrialAt(_) => {}
-        }
+        let step = self
+            .is_under_review(now)
+            .then(|| self.take_next_step(read.is_asked, now));
         if let Some(reply) = reply {
-            answer(reply, Some(next_step));
+            answer(reply, step);
+        }
+    }
+
+    /// Returns the step as an operator should see it.
+    fn take_next_step(&mut self, is_asked: bool, now: Timestamp) -> NextStep {
+        let (history, holds) = (&self.review.history, self.holds.saved());
+        let is_blocked = history.is_blocked(holds, now);
+        let step = if self.review.awaits_outcome(now) {
+            NextStep::Trial
+        } else {
+            let step = history.next_step(is_asked, holds, now);
+            match step {
+                NextStep::Confirmed => self.review.end_trial(),
+                NextStep::Trial => self.open_trial(now),
+                NextStep::TrialAt(at) => self.review.health_due = self.review.health_due.min(at),
+            }
+            step
+        };
+        if is_blocked {
+            NextStep::Confirmed
+        } else {
+            step
         }
     }
 
@@ -191,8 +240,8 @@ impl InstanceState {
         !self.housekeeping.is_draining() && self.review.is_needed(self.holds.saved(), now)
     }
 
-    /// Has the same effects as a callback with the end of the restriction.
-    pub(super) fn end_restriction(&mut self, scope: HoldScope, now: Timestamp) {
+    /// Has the same effects as a callback with the end of a restriction.
+    pub(super) fn end_reviewed_hold(&mut self, scope: HoldScope, now: Timestamp) {
         let (context, instance) = (&self.me.context, &self.me.instance);
         let channel = context.channels.get(instance.transport);
         if let Some(callback) = channel.and_then(|channel| channel.callback()) {
@@ -201,12 +250,15 @@ impl InstanceState {
             let lifted = TransportEvent::Session(SessionEvent::Lifted { scope, template });
             callback.on_events(instance.account, &instance.settings, &[lifted]);
         }
-        let (directory, instance) = (context.directory.clone(), instance.id);
-        context.node.tasks.spawn(async move {
-            if let Err(error) = directory.outdate_statements(instance, scope).await {
-                tracing::warn!(%instance, %error, "cannot store the end of a restriction");
-            }
-        });
+        let has_scope = |hold: &Hold| hold.scope == scope;
+        if self.holds.saved().restrictions(now).any(has_scope) {
+            let (directory, instance) = (context.directory.clone(), instance.id);
+            context.node.tasks.spawn(async move {
+                if let Err(error) = directory.outdate_statements(instance, scope).await {
+                    tracing::warn!(%instance, %error, "cannot store the end of a restriction");
+                }
+            });
+        }
         self.lift_hold(scope, None, now);
     }
 }

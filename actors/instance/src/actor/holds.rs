@@ -96,9 +96,39 @@ impl ActiveHolds {
 }
 
 impl InstanceState {
+    /// Keeps the holds that await evidence from ending. Call this before anything reads the holds.
+    pub(super) fn renew_holds(&mut self) {
+        let now = self.me.now();
+        if self.review.needs_renewal(self.holds.saved(), now) {
+            let has_messages = self.has_messages();
+            if self.review.renew(&mut self.holds.holds, has_messages, now) {
+                self.me.publish_holds(self.holds.active(now));
+            }
+        }
+    }
+
+    /// Whether any message may need sending, also in a paused batch or on a later day.
+    pub(super) fn has_messages(&self) -> bool {
+        self.has_due_messages(self.me.now())
+            || !self.window.is_empty()
+            || !self.schedule.is_empty()
+            || self.inbox.has_paused_part()
+    }
+
+    /// Whether a message may be there to become a trial.
+    pub(super) fn has_due_messages(&self, now: Timestamp) -> bool {
+        // Messages of paused queues have no expiry.
+        self.window.next_expiry().is_some()
+            || !self.outbox.is_empty()
+            || !self.inbox.is_empty()
+            || self.schedule.may_have_due(now + MESSAGE_CHECK_INTERVAL)
+    }
+
     /// Adds a hold that the channel reported apart from a response, unless it is no news.
     pub(super) fn on_restricted(&mut self, mut hold: Hold, now: Timestamp) {
         hold.failure = self.me.exact(hold.failure);
+        // A failed reply brings a further hold, from the code that reads the stored message.
+        hold.scope = hold.scope.after_template(hold.failure.reason);
         if self.holds.saved().explain(&hold, now) {
             self.review.on_ended(hold, now);
         } else if !self.review.history().has_ended(&hold) {

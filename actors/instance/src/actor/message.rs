@@ -63,8 +63,10 @@ pub enum InstanceMsg {
     MovedToMarketing(MovedToMarketing),
     /// Result of opening a transport, and the generation (number) of the transport.
     Opened(u32, Result<Arc<dyn Transport>, OpenError>),
-    /// A trial has shown that the restriction of this scope has ended.
+    /// A trial has shown that the hold of this scope has ended.
     TrialPassed(HoldScope),
+    /// A trial has left, but it would have done so under the hold, too.
+    RepeatTrial,
     /// The used part of the daily limit of the business.
     PeopleCounted(Option<FirstContactUsage>),
     /// For each of these messages, until when its recipient's window is open.

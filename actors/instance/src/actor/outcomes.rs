@@ -2,7 +2,7 @@
 //! schedules their next attempts.
 
 use rand::Rng;
-use zajil_model::hold::Hold;
+use zajil_model::hold::{HeldContent, Hold};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::{Failure, Refusal};
@@ -61,6 +61,13 @@ impl InstanceState {
         now: Timestamp,
     ) {
         let was_trial = self.review.fails_trial(id);
+        if was_trial && let Refusal::Permanent(reason) = refusal {
+            let (channels, failure) = (&self.me.context.channels, Failure { reason, code });
+            let advice = channels.advice(self.me.instance.transport, failure);
+            if advice.is_about_person {
+                self.repeat_trial(now);
+            }
+        }
         if let Refusal::Throttled { wait_ms } = refusal {
             let mono = self.me.mono();
             self.outbox.on_throttled(throttle_wait(wait_ms), mono);
@@ -98,7 +105,13 @@ impl InstanceState {
                 until,
             } => {
                 let failure = self.me.exact(failure);
-                let message = prepared.ready.item.message.message();
+                let refused = &prepared.ready.item.message;
+                let message = refused.message();
+                let scope = if HeldContent::of(message, refused.purpose()).needs_no_window {
+                    scope.after_template(failure.reason)
+                } else {
+                    scope
+                };
                 if let Some(hold) = Hold::from_refusal(scope, message, failure, until)
                     && !(was_trial && self.holds.saved().explain(&hold, now))
                 {
@@ -163,6 +176,7 @@ impl InstanceState {
             ready.is_unordered = ready.item.message.message().is_login_code;
             ready.not_before = reported_by;
             self.window.retry(ready, now);
+            self.drop_if_replaced(id, now);
             return;
         }
         let expired = prepared.ready.expires_at <= now;
@@ -218,6 +232,8 @@ impl InstanceState {
         let mut ready = prepared.into_waiting();
         ready.not_before = at;
         ready.expires_at = self.inbox.expires_at(&ready.item.message);
+        let id = ready.id;
         self.window.retry(ready, now);
+        self.drop_if_replaced(id, now);
     }
 }

@@ -36,6 +36,9 @@ impl InstanceState {
             event,
             MessageEvent::Due | MessageEvent::Refused { .. } | MessageEvent::Result(_)
         );
+        if !stays && !matches!(event, MessageEvent::Scheduled(_)) {
+            self.codes.on_settled(id);
+        }
         let ends = !stays && self.reads.remember(id);
         let claim = self.claims.get(id);
         let outcome = Outcome { id, at, event };

@@ -59,6 +59,11 @@ impl ScheduleReader {
         !self.reading && self.next.is_some_and(|next| next <= now)
     }
 
+    /// Whether a message is due by this time, or a read may still find one.
+    pub(super) fn may_have_due(&self, by: Timestamp) -> bool {
+        self.reading || self.is_due(by)
+    }
+
     /// Starts a read if a message is due. Returns the latest due time to read.
     pub(super) fn begin_read(&mut self, now: Timestamp) -> Option<Timestamp> {
         if !self.is_due(now) {

@@ -40,7 +40,8 @@ impl InstanceState {
                 self.housekeeping.request_checkpoint();
                 requests::answer(reply, ());
             }
-            InstanceMsg::TrialPassed(scope) => self.end_restriction(scope, self.me.now()),
+            InstanceMsg::TrialPassed(scope) => self.end_reviewed_hold(scope, self.me.now()),
+            InstanceMsg::RepeatTrial => self.repeat_trial(self.me.now()),
             InstanceMsg::HealthRead(read, reply) => self.on_health(*read, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),
             InstanceMsg::Pairing(action, reply) => {

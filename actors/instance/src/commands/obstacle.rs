@@ -12,7 +12,7 @@ use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::address::Address;
-use zajil_model::hold::{HeldContent, Holds};
+use zajil_model::hold::{HeldContent, Hold, Holds};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Message, Purpose};
@@ -69,12 +69,17 @@ owner_request!(
             Holds::from(status.holds),
         );
         let known = deadline.obstacle(&number, &status.session, &holds, &self.content());
-        if known.is_some() || self.code.is_none() {
+        // Only the actor knows whether a code may pass a hold as its trial.
+        let is_final = |wait: &WaitStatus| !wait.hold().is_some_and(Hold::awaits_evidence);
+        if known.as_ref().is_some_and(is_final) || self.code.is_none() {
             return known;
         }
-        let guard = instances.owned_guard(instance).ok()?;
+        let Ok(guard) = instances.owned_guard(instance) else {
+            return known;
+        };
         let ask = |reply| InstanceMsg::Obstacle(Box::new(self.clone()), reply);
-        timeout(PATIENCE, call_actor(&guard, ask)).await.ok()??
+        let answer = timeout(PATIENCE, call_actor(&guard, ask)).await;
+        answer.ok().flatten().unwrap_or(known)
     }
 );
 

@@ -28,7 +28,7 @@ owner_request!(
 );
 
 owner_request!(
-    /// Asks the channel whether the restrictions of an instance still apply.
+    /// Asks the channel whether the holds of an instance still apply, or whether it needs one.
     pub struct ReviewHolds(pub Arc<Instance>);
 
     #[number(205)]
@@ -64,8 +64,8 @@ impl Instances {
             .await?)
     }
 
-    /// Ends the restrictions that the channel has lifted. Returns `None` if none was verified: the
-    /// instance has none, or its owner does not respond.
+    /// Brings the holds of an instance in line with its health, and starts a trial if one may help.
+    /// Returns `None` if no hold was verified: the instance has none, or its owner does not respond.
     #[boxed]
     pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<NextStep> {
         self.ask_owner(instance.id, ReviewHolds(Arc::clone(instance)))

@@ -17,6 +17,7 @@ use crate::support::people::{person, report, written};
 use crate::support::{World, opt_out, per_second, silent_once, text};
 
 const HOUR: u64 = 3_600;
+const BLOCKED: Health = Health::Blocked(Failure::of(Reason::Restricted));
 const SCOPES: [HoldScope; 3] = [
     HoldScope::Account,
     HoldScope::FirstContacts,
@@ -135,7 +136,7 @@ impl Held {
 #[tokio::test(start_paused = true)]
 async fn confirmed_restriction_stays_until_the_channel_lifts_it() {
     for scope in [HoldScope::Account, HoldScope::FirstContacts] {
-        let mut held = Held::new(with_health(Some(Health::Blocked)).await, scope).await;
+        let mut held = Held::new(with_health(Some(BLOCKED)).await, scope).await;
         for wanted in [DesiredSession::Disconnected, DesiredSession::Connected] {
             held.world.change(|instance| instance.wanted = wanted).await;
         }
@@ -247,7 +248,7 @@ async fn number_without_messages_keeps_showing_and_verifying_its_restriction() {
     let held = Held::new(with_health(None).await, HoldScope::FirstContacts).await;
     held.check().await;
     assert_eq!(held.attempts_after(130).await, 3);
-    held.world.whatsapp.files.set_health(Some(Health::Blocked));
+    held.world.whatsapp.files.set_health(Some(BLOCKED));
     held.restrict(held.hold.clone()).await;
     seconds(1_000).await;
     assert_eq!(held.holds().await.len(), 1);
@@ -290,7 +291,7 @@ async fn trial_within_a_window_says_nothing_about_first_contacts() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_number_is_reviewed_after_a_restart() {
-    let world = with_health(Some(Health::Blocked)).await;
+    let world = with_health(Some(BLOCKED)).await;
     world.whatsapp.set_callback_need(CallbackNeed::Expected);
     let mut held = Held::new(world, HoldScope::Account).await;
     let instances = held.world.engine.instances();

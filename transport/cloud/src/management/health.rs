@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde::Deserialize;
 use zajil_model::hold::review;
 use zajil_model::problem;
+use zajil_model::refusal::{Failure, Reason};
 use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
@@ -17,6 +18,15 @@ const CHECK: &str = "health";
 
 /// Codes of errors about calls. Meta lists them for every number that takes no calls over SIP.
 const CALLING: Range<u32> = 138_000..139_000;
+
+/// The account has no valid payment method, which stops only templates.
+const NO_PAYMENT: u32 = 141_006;
+
+/// The failure of a message under that problem.
+const UNPAID: Failure = Failure {
+    reason: Reason::PaymentRequired,
+    code: 131_042,
+};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]
@@ -56,7 +66,7 @@ pub(super) async fn read(graph: &Graph, access: &Access) -> Option<review::Healt
     match answer.health_status.can_send_message.text() {
         "AVAILABLE" => Some(review::Health::Available),
         "LIMITED" => Some(review::Health::Limited),
-        "BLOCKED" => Some(review::Health::Blocked),
+        "BLOCKED" => Some(review::Health::Blocked(answer.health_status.block())),
         _ => None,
     }
 }
@@ -68,6 +78,23 @@ impl Health<'_> {
             checks.push(good(CHECK, problem::account_healthy()));
         }
         checks
+    }
+
+    /// Returns why sending is blocked. Any other cause stops more than a payment problem does.
+    fn block(&self) -> Failure {
+        let entities = self.entities.items();
+        let errors = entities
+            .filter(|entity| entity.can_send_message.text() == "BLOCKED")
+            .flat_map(|entity| entity.errors.items())
+            .filter(|error| !error.is_about_calls());
+        let codes = errors.filter_map(|error| error.error_code.number::<u32>());
+        match codes.min_by_key(|code| *code == NO_PAYMENT) {
+            Some(NO_PAYMENT) => UNPAID,
+            code => Failure {
+                reason: Reason::Restricted,
+                code: code.unwrap_or(0),
+            },
+        }
     }
 }
 
@@ -118,5 +145,32 @@ impl Problem<'_> {
     fn is_about_calls(&self) -> bool {
         let code = self.error_code.number::<u32>();
         code.is_some_and(|code| CALLING.contains(&code))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_errors_of_blocked_entities_name_the_block() {
+        let block = |number: &str| {
+            let entity = |state: &str, codes: [u32; 2]| {
+                let errors = codes.map(|code| json!({ "error_code": code }));
+                json!({ "can_send_message": state, "errors": errors })
+            };
+            let entities = [
+                entity("BLOCKED", [138_024, NO_PAYMENT]),
+                entity(number, [138_025, 141_000]),
+            ];
+            let text = json!({ "entities": entities }).to_string();
+            let health: Health<'_> = serde_json::from_str(&text).unwrap();
+            health.block()
+        };
+
+        assert_eq!(block("LIMITED"), UNPAID);
+        assert_eq!(block("BLOCKED").code, 141_000);
     }
 }

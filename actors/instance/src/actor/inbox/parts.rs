@@ -30,6 +30,11 @@ impl Inbox {
             .is_some_and(|batch| self.gate(Queue::Part(batch)) == Gate::Cancelled)
     }
 
+    pub(crate) fn has_paused_part(&self) -> bool {
+        let mut parts = self.parts.values();
+        parts.any(|part| part.is_in(PartPhase::Paused))
+    }
+
     pub(crate) fn part_state(&self, batch: BatchId) -> Option<&PartState> {
         self.parts.get(&batch)?.state()
     }

@@ -1,0 +1,53 @@
+//! Ends a login code that waits for another attempt, once [a newer one](zajil_model::login_codes) is
+//! due.
+
+use zajil_model::hold::HeldContent;
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::MessageEvent;
+use zajil_model::login_codes::DueCode;
+use zajil_model::retry::AmbiguousDecision;
+use zajil_model::send_window::WindowEntry;
+use zajil_model::time::Timestamp;
+
+use crate::actor::InstanceState;
+use crate::actor::message_window::QueuedMessage;
+
+impl InstanceState {
+    /// Notes a message that is about to enter the window. Returns the code that is replaced now.
+    pub(super) fn note_code(
+        &mut self,
+        entry: &WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) -> Option<MessageId> {
+        let message = &entry.item.message;
+        if !message.message().is_login_code || entry.queue.batch().is_some() {
+            return None;
+        }
+        let content = HeldContent::of(message.message(), message.purpose());
+        let code = DueCode {
+            id: entry.id,
+            recipient: &entry.recipient,
+            template: content.template.map(|(name, _)| name),
+            due_at: message.due_at(),
+            expires_at: entry.expires_at,
+        };
+        self.codes.on_due(code, now)
+    }
+
+    /// Lets a replaced code expire if it would be tried again. A code keeps its first attempt, which
+    /// comes before that of the newer code.
+    pub(super) fn drop_if_replaced(&mut self, id: MessageId, now: Timestamp) {
+        let is_tried_again = |entry: &WindowEntry<QueuedMessage>| {
+            let (item, attempts) = (&entry.item, entry.attempts);
+            let awaits_only_report = item.undecided
+                && self.session.decide_ambiguous(item, attempts, now) == AmbiguousDecision::Unknown;
+            item.first_attempt_at.is_some() && !awaits_only_report
+        };
+        if self.codes.is_replaced(id)
+            && self.window.get(id).is_some_and(is_tried_again)
+            && let Some(entry) = self.window.remove(id)
+        {
+            self.settle(&entry, MessageEvent::Expired, now);
+        }
+    }
+}

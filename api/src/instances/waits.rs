@@ -1,14 +1,17 @@
 //! Words for what a message, a batch or an instance waits for, and for what to do about it.
 
+use zajil_actors::batch::BatchRecord;
 use zajil_contract::instances::{HoldShown, Wait};
 use zajil_contract::time::optional_time;
 use zajil_contract::words::WaitCause;
 use zajil_model::advice::Advice;
-use zajil_model::hold::Hold;
+use zajil_model::hold::{HeldContent, Hold, Holds};
+use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, PauseCause};
 use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
+use zajil_tasks::join_all;
 
 use crate::state::ApiState;
 
@@ -62,6 +65,32 @@ pub(crate) fn explain_obstacle(
         _ => remedy(wait, advice),
     };
     (sentence(wait), remedy.unwrap_or_else(problem::raise_limit))
+}
+
+/// Warns of each number that cannot send the rows of a batch until somebody acts. A failed read gives
+/// no warning: it must not fail the request.
+pub(crate) async fn blocked_senders(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
+    let senders = record.senders.iter();
+    let reads = senders.map(|sender| block_of(api, record, sender.instance));
+    let blocks = join_all(reads.collect::<Vec<_>>()).await;
+    blocks.into_iter().flatten().collect()
+}
+
+/// Leaves out the holds of single templates, whose status has its own warnings.
+async fn block_of(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Option<Problem> {
+    let instance = api.directory().instance_of(record.account, id).await;
+    let instance = instance.ok()??;
+    let holds = Holds::from(api.instances().session_status(&instance).await.holds);
+    let content = HeldContent {
+        template: None,
+        purpose: record.text.purpose(),
+        needs_no_window: record.text.channel_template.is_some(),
+    };
+    let now = api.now();
+    let mut active = holds.active(now);
+    let hold = active.find(|hold| hold.affects(&content) && hold.needs_person(now))?;
+    let (reason, remedy) = explain_obstacle(api, &instance, &WaitStatus::held(hold));
+    Some(problem::sender_blocked(&instance.name, reason, remedy))
 }
 
 pub(super) fn cause(wait: &WaitStatus) -> WaitCause {

@@ -5,6 +5,7 @@ use http::Method;
 use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID};
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::code;
 use zajil_tests::cloud_api::{CloudScenario, appointment_template, post_signed_webhook};
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::eventually;
@@ -71,6 +72,98 @@ async fn check_names_a_restriction_and_ends_it_after_the_appeal() -> Result<()> 
     assert_eq!(failed_checks(&scenario).await, "");
     scenario.customer.await_read(id, seconds(20)).await;
     assert_eq!(scenario.cloud_api.request_count(), 1);
+    Ok(())
+}
+
+/// Starts a campaign to the people from 100 on, and returns the response to the start.
+async fn start_campaign(scenario: &CloudScenario, rows: u32) -> String {
+    let (customer, template) = (&scenario.customer, appointment_template());
+    let new =
+        json!({ "name": "opening", "instance": scenario.instance, "channel_template": template });
+    let batch = customer.create_batch(&new).await;
+    let list: String = (0..rows).map(|n| phone_number(100 + n) + "\n").collect();
+    customer.upload(&batch, format!("phone\n{list}")).await;
+    customer.must_post(&format!("{batch}/seal")).await;
+    let started = customer.post(&format!("{batch}/start"), &json!({})).await;
+    started.expect_status(200).json().to_string()
+}
+
+async fn answer_a_question(scenario: &CloudScenario, person: u32) -> u64 {
+    let (customer, phone) = (&scenario.customer, phone_number(person));
+    let known = customer.inbound().await.len();
+    scenario.cloud_api.receive_text(&phone, "Hello").await;
+    eventually(seconds(20), known + 1, async || {
+        customer.inbound().await.len()
+    })
+    .await;
+    let answer = TextMessage::to(&phone, format!("Welcome {person}"));
+    customer.must_send(scenario.instance, &answer).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_trial_fails_until_the_account_has_paid() -> Result<()> {
+    const ROWS: u32 = 40;
+    const UPDATES: u32 = 60;
+    let scenario = start(json!({ "lacks_payment_method": true })).await?;
+    let (customer, meta) = (&scenario.customer, &scenario.cloud_api);
+    let count = async |status| customer.count(status).await;
+    assert!(failed_checks(&scenario).await.contains("payment method"));
+    let status = scenario.run_command("status", &[]).await?;
+    assert_eq!(status.matches("payment required").count(), 1, "{status}");
+
+    let started = start_campaign(&scenario, ROWS).await;
+
+    assert!(started.contains(code::SENDER_BLOCKED), "{started}");
+    eventually(seconds(20), 1, async || count(Status::Failed).await).await;
+    for person in 0..UPDATES {
+        let (to, template) = (phone_number(200 + person), appointment_template());
+        let queued = scenario.send_template(&to, &template).await;
+        queued.expect_status(201);
+    }
+    let answer = answer_a_question(&scenario, 1).await;
+    customer.await_read(answer, seconds(20)).await;
+    meta.receive_text(&phone_number(100 + ROWS - 1), "STOP")
+        .await;
+    eventually(seconds(20), true, async || {
+        customer.must_get("/suppressions").await["total"] != 0
+    })
+    .await;
+    assert!(
+        failed_checks(&scenario)
+            .await
+            .contains("All templates wait")
+    );
+    assert_eq!(meta.request_count(), 2);
+
+    meta.command(Method::PUT, "setup", &json!({})).await;
+    manage(&scenario, "check").await;
+
+    let answer = answer_a_question(&scenario, 2).await;
+    customer.await_read(answer, seconds(20)).await;
+    // Two answers are added, and the trial and the row of the STOP are missing.
+    let read = u64::from(ROWS + UPDATES);
+    eventually(seconds(60), read, async || count(Status::Read).await).await;
+    assert_eq!(count(Status::Failed).await, 1);
+    assert_eq!(count(Status::Suppressed).await, 1);
+    assert_eq!(failed_checks(&scenario).await, "");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unpaid_reply_holds_the_next_until_the_payment() -> Result<()> {
+    let setup = json!({ "lacks_payment_method": true, "has_used_free_replies": true });
+    let scenario = start(setup).await?;
+    answer_a_question(&scenario, 1).await;
+    eventually(seconds(20), 2, async || scenario.holds().await.len()).await;
+    let held = answer_a_question(&scenario, 2).await;
+    assert!(failed_checks(&scenario).await.contains("All messages wait"));
+    assert_eq!(scenario.cloud_api.request_count(), 1);
+
+    let meta = &scenario.cloud_api;
+    meta.command(Method::PUT, "setup", &json!({})).await;
+    manage(&scenario, "check").await;
+
+    scenario.customer.await_read(held, seconds(20)).await;
     Ok(())
 }
 

@@ -165,7 +165,10 @@ async fn add_details(line: &mut InstanceLine, client: &NodeClient) {
     };
     line.in_flight = Some(instance.data.in_flight.into());
     line.rate_now = Some(instance.data.rate_now);
-    line.problems.extend(problems::of_instance(&instance.data));
+    let details = problems::of_instance(&instance.data);
+    // The summary has named one of the holds.
+    line.problems.retain(|problem| !details.contains(problem));
+    line.problems.extend(details);
     if line.waiting > 0
         && let Ok(page) = client.call(ListBatches::call()).await
     {

@@ -37,8 +37,11 @@ pub(super) fn of_summary(instance: &InstanceSummary) -> Vec<String> {
                 }
                 FaultCause::Newer(_) => of_pause(problem),
             });
+    let holds = instance.hold.iter();
+    let block = holds.filter(|hold| hold.reason != FailureReason::Throttled);
     faults
         .map(str::to_owned)
+        .chain(block.map(|hold| of_hold(hold, false)))
         .chain(instance.warning_kinds.iter().map(of_warning))
         .collect()
 }
@@ -67,7 +70,7 @@ pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {
     problems.extend(instance.paused.then(|| "paused".to_owned()));
     problems.extend(instance.held.then(|| "account suspended".to_owned()));
     let holds = instance.holds.iter();
-    problems.extend(holds.map(|hold| of_hold(hold, &instance.transport)));
+    problems.extend(holds.map(|hold| of_hold(hold, instance.transport == LINKED_PHONE)));
     let is_open = instance.connection_status == ConnectionStatus::Open;
     match &instance.waiting {
         Some(wait) if wait.stalled => problems.push(format!("stalled: {}", wait.message)),
@@ -79,12 +82,12 @@ pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {
     problems
 }
 
-fn of_hold(hold: &HoldShown, transport: &str) -> String {
+fn of_hold(hold: &HoldShown, is_linked_phone: bool) -> String {
     let what = match hold.reason {
         FailureReason::InvalidToken
         | FailureReason::MissingPermission
         | FailureReason::PaymentRequired => hold.reason.as_str(),
-        FailureReason::Throttled if transport == LINKED_PHONE => "budget used",
+        FailureReason::Throttled if is_linked_phone => "budget used",
         FailureReason::Throttled if hold.scope == HoldScope::FirstContacts => "daily limit",
         FailureReason::Throttled => "rate limit",
         FailureReason::Temporary => "fault or maintenance at WhatsApp",

@@ -2,8 +2,8 @@
 //! (instance) stops sending similar messages for a while.
 //!
 //! Other messages continue. A hold that passes by itself ends at a fixed time, or earlier if the
-//! channel lifts it. A hold that [awaits evidence](Hold::awaits_evidence) lasts until its [`review`]
-//! ends it.
+//! channel lifts it. A hold that [awaits evidence](Hold::awaits_evidence) lasts until its
+//! [`review`] ends it.
 
 use std::time::Duration;
 
@@ -152,9 +152,9 @@ impl Hold {
         self.failure.code == 0
     }
 
-    /// Whether the clock must not end the hold. The channel may accept the messages and report their
-    /// failure later, so a wrong end would fail the whole queue. Bad credentials need no such care,
-    /// because the channel refuses them in its response.
+    /// Whether the clock must not end the hold. The channel may accept the messages and report
+    /// their failure later, so a wrong end would fail the whole queue. Bad credentials need no such
+    /// care, because the channel refuses them in its response.
     pub const fn awaits_evidence(&self) -> bool {
         let reason = self.failure.reason;
         matches!(reason, Reason::Restricted | Reason::PaymentRequired) && !self.is_announced()

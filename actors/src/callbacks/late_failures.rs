@@ -118,8 +118,8 @@ impl Callbacks {
         Ok(hold.map(|hold| TransportEvent::Session(SessionEvent::Restricted(hold))))
     }
 
-    /// Returns a hold of all messages if a reply has failed for a payment problem. The hold that the
-    /// channel reports [affects only templates](HoldScope::after_template).
+    /// Returns a hold of all messages if a reply has failed for a payment problem. The hold that
+    /// the channel reports [affects only templates](HoldScope::after_template).
     async fn hold_of_replies(
         &self,
         instance: &Instance,

@@ -67,8 +67,8 @@ pub(crate) fn explain_obstacle(
     (sentence(wait), remedy.unwrap_or_else(problem::raise_limit))
 }
 
-/// Warns of each number that cannot send the rows of a batch until somebody acts. A failed read gives
-/// no warning: it must not fail the request.
+/// Warns of each number that cannot send the rows of a batch until somebody acts. A failed read
+/// gives no warning: it must not fail the request.
 pub(crate) async fn blocked_senders(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
     let senders = record.senders.iter();
     let reads = senders.map(|sender| block_of(api, record, sender.instance));

@@ -1,7 +1,8 @@
-//! Finds out whether a restriction or a payment problem has ended, which a channel need not announce.
+//! Finds out whether a restriction or a payment problem has ended, which a channel need not
+//! announce.
 //!
-//! While the health of the number shows the problem, its messages wait. Otherwise, one waiting message
-//! is sent as a trial, and the others follow if it leaves.
+//! While the health of the number shows the problem, its messages wait. Otherwise, one waiting
+//! message is sent as a trial, and the others follow if it leaves.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Ends a login code that waits for another attempt, once [a newer one](zajil_model::login_codes) is
-//! due.
+//! Ends a login code that waits for another attempt, once [a newer one](zajil_model::login_codes)
+//! is due.
 
 use zajil_model::hold::HeldContent;
 use zajil_model::id::MessageId;
@@ -34,8 +34,8 @@ impl InstanceState {
         self.codes.on_due(code, now)
     }
 
-    /// Lets a replaced code expire if it would be tried again. A code keeps its first attempt, which
-    /// comes before that of the newer code.
+    /// Lets a replaced code expire if it would be tried again. A code keeps its first attempt,
+    /// which comes before that of the newer code.
     pub(super) fn drop_if_replaced(&mut self, id: MessageId, now: Timestamp) {
         let is_tried_again = |entry: &WindowEntry<QueuedMessage>| {
             let (item, attempts) = (&entry.item, entry.attempts);

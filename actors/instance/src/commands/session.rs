@@ -65,7 +65,8 @@ impl Instances {
     }
 
     /// Brings the holds of an instance in line with its health, and starts a trial if one may help.
-    /// Returns `None` if no hold was verified: the instance has none, or its owner does not respond.
+    /// Returns `None` if no hold was verified: the instance has none, or its owner does not
+    /// respond.
     #[boxed]
     pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<NextStep> {
         self.ask_owner(instance.id, ReviewHolds(Arc::clone(instance)))

@@ -30,7 +30,8 @@ pub(crate) struct Setup {
     /// Whether the account has no valid payment method. Its health shows that. Templates are still
     /// accepted, and then fail with error 131042 in a callback.
     pub(crate) lacks_payment_method: bool,
-    /// Whether the free replies of the month are used up, so that replies need a payment method, too.
+    /// Whether the free replies of the month are used up, so that replies need a payment method,
+    /// too.
     pub(crate) has_used_free_replies: bool,
     /// Whether reads of the account's templates and apps are refused, with error 80008.
     pub(crate) is_call_limit_reached: bool,

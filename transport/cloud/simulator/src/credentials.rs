@@ -14,8 +14,10 @@ pub const APP_SECRET: &str = "simulated-app-secret";
 pub const ACCESS_TOKEN: &str = "simulated-access-token";
 /// Token with which a receiver recognizes the request that verifies its callback address.
 pub const VERIFY_TOKEN: &str = "simulated-verify-token";
-/// Id of the WhatsApp Business account (WABA).
+/// Id of the Messaging account, formerly the WhatsApp Business account (WABA).
 pub const WABA_ID: &str = "300000000000001";
+/// Id of the WhatsApp account, which exists if the setup has `whatsapp_account`.
+pub const WHATSAPP_ACCOUNT_ID: &str = "100000000000009";
 /// Id of the first phone number. Each further number has the next higher id.
 pub const FIRST_PHONE_NUMBER_ID: u64 = 200_000_000_000_001;
 

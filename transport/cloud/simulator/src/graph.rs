@@ -12,6 +12,7 @@ use ring::hmac;
 use serde::Deserialize;
 use serde_json::Value;
 
+pub(crate) use accounts::WhatsAppAccount;
 pub(crate) use error::ApiError;
 pub(crate) use media::MAX_FILE;
 
@@ -20,6 +21,7 @@ use crate::simulator::Simulator;
 use crate::{control, credentials, messages};
 
 mod account;
+mod accounts;
 mod error;
 mod media;
 mod subscription;
@@ -39,6 +41,10 @@ struct Versioned {
 pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
     let guarded = Router::new()
         .route("/me/permissions", get(account::permissions))
+        .route(
+            "/me/assigned_whatsapp_business_accounts",
+            get(accounts::assigned),
+        )
         .route("/debug_token", get(account::debug_token))
         .route(
             "/{id}",

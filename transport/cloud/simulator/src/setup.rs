@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use zajil_model::time::Mono;
 
 use crate::deviation::Deviation;
-use crate::graph::ApiError;
+use crate::graph::{ApiError, WhatsAppAccount};
 
 /// Messages per second of a number that the WhatsApp Business app uses, too.
 const SHARED_RATE: u32 = 20;
@@ -48,6 +48,10 @@ pub(crate) struct Setup {
     pub(crate) has_joined_marketing_api: bool,
     /// The Messaging accounts that the token reaches. If there are several, a message must name one.
     pub(crate) messaging_accounts: Vec<String>,
+    /// Set if the token also reaches the WhatsApp account: `seems_subscribed`, `readable` or `closed`.
+    pub(crate) whatsapp_account: Option<WhatsAppAccount>,
+    /// Whether `debug_token` lists the accounts. It does not for a token that may use all of them.
+    pub(crate) token_names_accounts: bool,
     /// Fields of callbacks to which the app has subscribed. `None`: all.
     pub(crate) webhook_fields: Option<Vec<String>>,
     /// Whether each event has its own POST, which waits for the one before. pywa needs this,
@@ -90,6 +94,8 @@ impl Default for Setup {
             requires_marketing_api: false,
             has_joined_marketing_api: true,
             messaging_accounts: Vec::new(),
+            whatsapp_account: None,
+            token_names_accounts: true,
             webhook_fields: None,
             posts_serially: false,
             token_expires_at: 0,

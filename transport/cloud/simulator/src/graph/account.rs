@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{ApiError, Target, Versioned, media, respond, subscription};
 use crate::credentials::{ACCESS_TOKEN, APP_ID, WABA_ID, display_number, phone_number_id};
-use crate::simulator::{Simulator, check_account};
+use crate::simulator::Simulator;
 use crate::templates::{TemplateFilter, position_of};
 
 /// Default and maximum number of items on a page, as at Meta.
@@ -44,7 +44,15 @@ pub(super) async fn debug_token(
     let valid = query
         .get("input_token")
         .is_some_and(|token| token == ACCESS_TOKEN);
-    let scope = |name| json!({"scope": name, "target_ids": [WABA_ID]});
+    let accounts = simulator.accounts();
+    let names_accounts = simulator.setup.read().token_names_accounts;
+    let scope = |name: &str| {
+        if names_accounts {
+            json!({"scope": name, "target_ids": accounts})
+        } else {
+            json!({"scope": name})
+        }
+    };
     ok(&json!({"data": {
         "app_id": APP_ID,
         "type": "SYSTEM_USER",
@@ -93,7 +101,7 @@ pub(super) async fn phone_numbers(
     Path(target): Path<Target>,
     Query(query): Parameters,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_readable(&target.id)?;
     let (start, limit) = page(&query)?;
     let end = start.saturating_add(limit).min(simulator.numbers as usize);
     let numbers = (start..end).filter_map(|number| u32::try_from(number).ok());
@@ -119,6 +127,13 @@ fn describe(simulator: &Simulator, number: u32) -> Value {
         Some(people) => format!("TIER_{people}"),
     };
     let is_upgraded = simulator.script.read().limits.per_second >= HIGH_THROUGHPUT;
+    let mut health = simulator.health_status();
+    if setup.whatsapp_account.is_some()
+        && let Some(entities) = health["entities"].as_array_mut()
+    {
+        let status = "AVAILABLE";
+        entities.push(json!({"entity_type": "WABA", "id": WABA_ID, "can_send_message": status}));
+    }
     json!({
         "id": phone_number_id(number),
         "verified_name": "Zajil simulator",
@@ -131,7 +146,7 @@ fn describe(simulator: &Simulator, number: u32) -> Value {
         "platform_type": "CLOUD_API",
         "whatsapp_business_manager_messaging_limit": tier,
         "is_on_biz_app": setup.is_on_biz_app,
-        "health_status": simulator.health_status(),
+        "health_status": health,
         "webhook_configuration": subscription::of_number(simulator),
     })
 }
@@ -143,7 +158,7 @@ pub(super) async fn templates(
     headers: HeaderMap,
     Query(query): Parameters,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_readable(&target.id)?;
     simulator.check_call_limit()?;
     simulator
         .sends

@@ -64,6 +64,14 @@ impl ApiError {
         }
     }
 
+    /// Creates the error for a request that only a Messaging account takes.
+    pub(crate) fn of_whatsapp_account() -> Self {
+        Self {
+            subcode: Some(2_388_339),
+            ..Self::for_user("WhatsApp accounts cannot be used with this API.")
+        }
+    }
+
     /// Creates the error of a fault rule.
     pub(crate) fn simulated(code: u32, status: Option<u16>, retry_after_s: Option<u32>) -> Self {
         let error = Self::with_details(code, "Caused by a fault rule of the simulator");

@@ -9,9 +9,9 @@ use bytes::Bytes;
 use http::{HeaderMap, StatusCode, Uri};
 use serde_json::{Value, json};
 
-use super::{ApiError, Target, is_app, respond};
+use super::{ApiError, Target, WhatsAppAccount, is_app, respond};
 use crate::credentials::APP_ID;
-use crate::simulator::{Simulator, check_account};
+use crate::simulator::Simulator;
 
 /// Fields that an app shows if it has subscribed to all.
 const ALL_FIELDS: [&str; 11] = [
@@ -73,14 +73,19 @@ pub(super) async fn list(
     State(simulator): State<Arc<Simulator>>,
     Path(target): Path<Target>,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_readable(&target.id)?;
     simulator.check_call_limit()?;
+    let whatsapp_account = simulator.whatsapp_account(&target.id);
     let receivers = simulator.callbacks.receivers.lock();
     let mut app = json!({"whatsapp_business_api_data": {"id": APP_ID, "name": "Zajil simulator"}});
     if let Some(uri) = &receivers.messages {
         app["override_callback_uri"] = json!(uri.to_string());
     }
-    let data: Vec<Value> = receivers.subscribed.then_some(app).into_iter().collect();
+    let is_listed = match whatsapp_account {
+        Some(kind) => kind == WhatsAppAccount::SeemsSubscribed,
+        None => receivers.subscribed,
+    };
+    let data: Vec<Value> = is_listed.then_some(app).into_iter().collect();
     Ok(respond(StatusCode::OK, &json!({"data": data})))
 }
 
@@ -89,7 +94,10 @@ pub(super) async fn subscribe(
     Path(target): Path<Target>,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    if simulator.whatsapp_account(&target.id) == Some(WhatsAppAccount::SeemsSubscribed) {
+        return Ok(respond(StatusCode::OK, &json!({"success": true})));
+    }
+    simulator.check_messaging_account(&target.id)?;
     // The body is empty if the request sets no separate address for messages.
     let request: Value = serde_json::from_slice(&body).unwrap_or_default();
     let messages = match request["override_callback_uri"].as_str() {
@@ -122,7 +130,7 @@ pub(super) async fn unsubscribe(
     State(simulator): State<Arc<Simulator>>,
     Path(target): Path<Target>,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_messaging_account(&target.id)?;
     let mut receivers = simulator.callbacks.receivers.lock();
     receivers.subscribed = false;
     receivers.messages = None;

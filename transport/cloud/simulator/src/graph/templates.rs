@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::account::{Parameters, ok};
 use super::{ApiError, Target};
-use crate::simulator::{Simulator, check_account};
+use crate::simulator::Simulator;
 use crate::templates::Template;
 
 pub(super) async fn create(
@@ -17,7 +17,7 @@ pub(super) async fn create(
     Path(target): Path<Target>,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_messaging_account(&target.id)?;
     let request = serde_json::from_slice(&body).unwrap_or_default();
     let mut templates = simulator.templates.write();
     let template = templates.create(request, simulator.clock.mono())?;
@@ -58,7 +58,7 @@ pub(super) async fn delete(
     Path(target): Path<Target>,
     Query(query): Parameters,
 ) -> Result<Response, ApiError> {
-    check_account(&target.id)?;
+    simulator.check_messaging_account(&target.id)?;
     let [name, id] = ["name", "hsm_id"].map(|key| query.get(key).map(String::as_str));
     let (name, now) = (name.unwrap_or_default(), simulator.clock.mono());
     let deleted = simulator.templates.write().delete(name, id, now)?;

@@ -46,7 +46,7 @@ pub mod wamid;
 pub use callback::{Callback, CallbackRoute, Notice, PlainPost, PlainStatus, StatusKind, Verifier};
 pub use events::{Change, ChangeSubject, Quality, SentTo, SessionEvent, TransportEvent};
 pub use fields::{Field, FieldFault, Unfit};
-pub use management::{Check, Management, ManagementError};
+pub use management::{Check, Discovery, FoundNumber, Management, ManagementError};
 pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};
 pub use secrets::{Secrets, SecretsError};
 
@@ -249,6 +249,9 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     fn fields(&self) -> &'static [Field] {
         &[]
     }
+
+    /// Fills in the settings that follow from those that a user has given.
+    fn complete(&self, _settings: &mut TransportSettings) {}
 
     /// Checks the settings and secrets of an instance without using the network. Returns all
     /// invalid fields.

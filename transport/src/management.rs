@@ -27,6 +27,24 @@ pub struct Check {
     pub remedy: Option<Problem>,
 }
 
+/// The numbers that a user's credentials reach.
+#[derive(Debug, Default)]
+pub struct Discovery {
+    pub numbers: Vec<FoundNumber>,
+    /// Why a number may be missing, or may have the wrong settings.
+    pub warnings: Vec<Problem>,
+}
+
+#[derive(Debug)]
+pub struct FoundNumber {
+    /// With a plus and the country code.
+    pub phone: String,
+    /// The name that recipients see.
+    pub name: String,
+    /// The settings of an instance for this number.
+    pub settings: TransportSettings,
+}
+
 /// Error of a request to the channel.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum ManagementError {
@@ -65,6 +83,16 @@ pub trait Management: Send + Sync + fmt::Debug {
         secrets: &Secrets,
         last_callback: Option<Timestamp>,
     ) -> Vec<Check>;
+
+    /// Lists the numbers that the secrets reach, and changes nothing at the channel. Ids in
+    /// `settings` narrow the search.
+    async fn discover(
+        &self,
+        _settings: &TransportSettings,
+        _secrets: &Secrets,
+    ) -> Result<Discovery, Problem> {
+        Err(problem::channel_refuses("it cannot list its numbers"))
+    }
 
     /// Whether the number may send now. `None` if the channel does not tell.
     async fn health(&self, _settings: &TransportSettings, _secrets: &Secrets) -> Option<Health> {

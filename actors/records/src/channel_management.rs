@@ -9,14 +9,14 @@ use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand};
 use zajil_model::id::InstanceId;
-use zajil_model::instance::{Instance, TransportKind};
+use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::message::MediaFile;
 use zajil_model::problem::{self, Problem};
 use zajil_model::wa_id::WaId;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 use zajil_transport::{
-    ChangeSubject, Check, Management, ManagementError, MediaBytes, MessageIds, Secrets,
+    ChangeSubject, Check, Discovery, Management, ManagementError, MediaBytes, MessageIds, Secrets,
     SecretsError, TransportFactory,
 };
 
@@ -95,6 +95,20 @@ impl ChannelManagement {
         let last_callback = self.directory.last_callback(instance.id).await?;
         let checks = management.diagnose(&instance.settings, &secrets, last_callback);
         Ok(checks.await)
+    }
+
+    /// Lists the numbers that a user's credentials reach, before an instance exists.
+    #[boxed]
+    pub async fn discover(
+        &self,
+        kind: TransportKind,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+    ) -> Result<Discovery, Problem> {
+        let channel = self.channels.get(kind);
+        let management = channel.and_then(|channel| channel.management());
+        let management = management.ok_or_else(|| self.unsupported(kind))?;
+        management.discover(settings, secrets).await
     }
 
     /// Registers the number of an instance for its channel.
@@ -220,28 +234,25 @@ impl ChannelManagement {
         instance: &Instance,
     ) -> Result<(&Arc<dyn TransportFactory>, Secrets), ChannelError> {
         let channel = self.channels.get(instance.transport);
-        let channel = channel.ok_or_else(|| self.unsupported(instance))?;
+        let channel = channel.ok_or_else(|| self.unsupported(instance.transport))?;
         Ok((channel, self.channels.secrets_of(instance)?))
     }
 
     fn management(&self, instance: &Instance) -> Result<(&dyn Management, Secrets), ChannelError> {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = channel.management();
-        let management = management.ok_or_else(|| self.unsupported(instance))?;
+        let management = management.ok_or_else(|| self.unsupported(instance.transport))?;
         Ok((management, secrets))
     }
 
-    fn unsupported(&self, instance: &Instance) -> ChannelError {
+    fn unsupported(&self, channel: TransportKind) -> ChannelError {
         let channels = &self.channels;
         let mut others = channels.kinds();
         others.retain(|kind| {
             let channel = channels.get(*kind);
             channel.is_some_and(|channel| channel.management().is_some())
         });
-        ChannelError::Unsupported {
-            channel: instance.transport,
-            others,
-        }
+        ChannelError::Unsupported { channel, others }
     }
 }
 

@@ -144,6 +144,10 @@ impl TransportFactory for CloudFactory {
         fields::FIELDS
     }
 
+    fn complete(&self, settings: &mut TransportSettings) {
+        fields::complete(settings);
+    }
+
     fn check(&self, settings: &TransportSettings, secrets: &Secrets) -> Vec<FieldFault> {
         fields::check(settings, secrets)
     }
@@ -174,7 +178,7 @@ impl TransportFactory for CloudFactory {
         let setting = |name| settings.get(name).map(Into::into);
         Some(CallbackRoute {
             app: setting(APP_ID)?,
-            account: setting(fields::BUSINESS_ACCOUNT_ID)?,
+            account: fields::account(settings)?.into(),
             number: setting(fields::PHONE_NUMBER_ID)?,
         })
     }

@@ -12,13 +12,16 @@ use crate::outcome::PROOF;
 
 pub(crate) const PHONE_NUMBER_ID: &str = "phone_number_id";
 
+/// The Messaging account, which has kept the id of the WhatsApp Business Account (WABA).
 pub(crate) const BUSINESS_ACCOUNT_ID: &str = "waba_id";
 
 pub(crate) const LIMIT_ACCOUNT_ID: &str = "limit_waba_id";
 
 pub(crate) const APP_ID: &str = "app_id";
 
+/// Takes the place of `waba_id`, and is also named in each message.
 pub(crate) const MESSAGING_ACCOUNT_ID: &str = "messaging_account_id";
+
 /// Whether marketing templates go through the Marketing Messages API where Meta allows both routes.
 pub(crate) const MARKETING_MESSAGES: &str = "marketing_messages";
 /// Secret that authorizes requests.
@@ -40,14 +43,15 @@ pub const FIELDS: &[Field] = &[
         secret: false,
         required: true,
         max_length: MAX_ID,
-        about: "Phone number ID: in the Meta app under WhatsApp > API Setup. Not the number itself.",
+        about: "Phone number ID, which is not the number itself. `zajil number discover` lists it.",
     },
     Field {
         name: BUSINESS_ACCOUNT_ID,
         secret: false,
         required: true,
         max_length: MAX_ID,
-        about: "WhatsApp Business Account ID: in the Meta app under WhatsApp > API Setup.",
+        about: "Messaging account ID (formerly WhatsApp Business Account ID). \
+                `zajil number discover` lists it.",
     },
     Field {
         name: APP_ID,
@@ -75,7 +79,7 @@ pub const FIELDS: &[Field] = &[
         secret: false,
         required: false,
         max_length: MAX_ID,
-        about: "ID of the Messaging account to bill, if the token reaches several of this number.",
+        about: "ID of the Messaging account to use and bill, if the number has several.",
     },
     Field {
         name: LIMIT_ACCOUNT_ID,
@@ -128,13 +132,32 @@ impl Access {
         if let Some(fault) = check(settings, secrets).into_iter().next() {
             return Err(fault);
         }
-        let setting = |name| settings.get(name).unwrap_or_default().into();
+        Self::read(settings, secrets)
+    }
+
+    /// Like `of`, while the user has not chosen a number. Ids that are missing are empty.
+    pub(crate) fn before_choice(
+        settings: &TransportSettings,
+        secrets: &Secrets,
+    ) -> Result<Self, FieldFault> {
+        let is_missing_id = |fault: &FieldFault| {
+            [PHONE_NUMBER_ID, BUSINESS_ACCOUNT_ID].contains(&fault.field)
+                && settings.get(fault.field).is_none()
+        };
+        let mut faults = check(settings, secrets).into_iter();
+        if let Some(fault) = faults.find(|fault| !is_missing_id(fault)) {
+            return Err(fault);
+        }
+        Self::read(settings, secrets)
+    }
+
+    fn read(settings: &TransportSettings, secrets: &Secrets) -> Result<Self, FieldFault> {
         let token = secrets.get(ACCESS_TOKEN).unwrap_or_default();
         let secret = secrets.get(APP_SECRET).filter(|_| is_on(settings, PROOF));
         Ok(Self {
             proof: secret.map(|secret| proof(token, secret)),
-            number: setting(PHONE_NUMBER_ID),
-            account: setting(BUSINESS_ACCOUNT_ID),
+            number: settings.get(PHONE_NUMBER_ID).unwrap_or_default().into(),
+            account: account(settings).unwrap_or_default().into(),
             authorization: bearer(token).ok_or_else(malformed_token)?,
         })
     }
@@ -202,6 +225,26 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
     faults
 }
 
+/// Returns the account that has the number's templates and subscriptions.
+pub(crate) fn account(settings: &TransportSettings) -> Option<&str> {
+    billed_account(settings).or(settings.get(BUSINESS_ACCOUNT_ID))
+}
+
+pub(crate) fn billed_account(settings: &TransportSettings) -> Option<&str> {
+    settings
+        .get(MESSAGING_ACCOUNT_ID)
+        .filter(|id| !id.is_empty())
+}
+
+/// Lets either option name the account. Both are stored, because nodes of 0.6 need `waba_id`.
+pub(crate) fn complete(settings: &mut TransportSettings) {
+    if settings.get(BUSINESS_ACCOUNT_ID).is_none()
+        && let Some(id) = billed_account(settings).map(str::to_owned)
+    {
+        settings.set(BUSINESS_ACCOUNT_ID, id);
+    }
+}
+
 pub(crate) fn is_on(settings: &TransportSettings, switch: &str) -> bool {
     settings.get(switch) == Some("true")
 }
@@ -257,6 +300,19 @@ mod tests {
         });
 
         assert_eq!(faults, [None, Some(APP_SECRET), Some(PROOF)]);
+    }
+
+    #[test]
+    fn messaging_account_takes_the_place_of_waba_id() {
+        let mut alone = TransportSettings::default().with(MESSAGING_ACCOUNT_ID, "3");
+        let mut both = alone.clone().with(BUSINESS_ACCOUNT_ID, "2");
+
+        complete(&mut alone);
+        complete(&mut both);
+
+        assert_eq!(alone.get(BUSINESS_ACCOUNT_ID), Some("3"));
+        assert_eq!(both.get(BUSINESS_ACCOUNT_ID), Some("2"));
+        assert_eq!(account(&both), Some("3"));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, Limited};
 use zajil_egress::{Body, Pool};
 pub(crate) use zajil_model::message::link::encoded_value as encoded;
+use zajil_model::problem;
 use zajil_transport::ManagementError;
 
 mod connect;
@@ -28,6 +29,9 @@ pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Maximum size in bytes of the response to a message. Real ones have 200 to 1,000.
 pub(crate) const MAX_ANSWER: usize = 64 << 10;
+
+/// Subcode of a request that names a WhatsApp account where Meta needs a Messaging account.
+const WHATSAPP_ACCOUNT: u32 = 2_388_339;
 
 #[derive(derive_more::Debug)]
 #[debug("Graph({root})")]
@@ -148,13 +152,21 @@ async fn exchange(
 /// Returns the body of a successful response.
 pub(crate) fn answer(reply: Result<Reply, NoReply>) -> Result<Bytes, ManagementError> {
     let reply = reply?;
-    if let Some((code, message)) = refused(&reply.body) {
+    if let Some((code, mut message)) = refused(&reply.body) {
+        if is_about_whatsapp_account(&reply.body) {
+            message = problem::not_a_messaging_account(message.trim_end_matches('.')).to_string();
+        }
         return Err(ManagementError::Refused { code, message });
     }
     if reply.status.is_success() && !reply.body.is_empty() {
         return Ok(reply.body);
     }
     Err(unexpected(reply.status))
+}
+
+pub(crate) fn is_about_whatsapp_account(body: &[u8]) -> bool {
+    let answer: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    answer["error"]["error_subcode"] == WHATSAPP_ACCOUNT
 }
 
 /// Returns the error for a response that contains neither a result nor Meta's error message.

@@ -12,7 +12,8 @@ use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 use zajil_transport::{
-    ChangeSubject, Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia,
+    ChangeSubject, Check, Discovery, Management, ManagementError, MediaBytes, Secrets,
+    UploadedMedia,
 };
 
 use crate::factory::CloudFactory;
@@ -20,6 +21,7 @@ use crate::fields::{APP_ID, Access};
 use crate::graph::{Graph, MAX_ANSWER, request};
 
 mod diagnosis;
+mod discovery;
 mod download;
 mod health;
 mod number;
@@ -42,6 +44,14 @@ impl Management for CloudFactory {
 
     async fn health(&self, settings: &TransportSettings, secrets: &Secrets) -> Option<Health> {
         health::read(&self.shared.graph, &access(settings, secrets).ok()?).await
+    }
+
+    async fn discover(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+    ) -> Result<Discovery, Problem> {
+        discovery::run(&self.shared.graph, settings.clone(), secrets).await
     }
 
     async fn confirm_access(

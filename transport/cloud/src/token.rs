@@ -1,5 +1,6 @@
 //! Permissions and expiry of an access token, as Meta reports them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use http::Method;
@@ -9,6 +10,7 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_transport::TransportEvent;
 
+use crate::fields::is_id;
 use crate::graph::{MAX_ANSWER, encoded, request};
 use crate::instance::Instance;
 use crate::json::{Items, Lenient, Scalar};
@@ -33,6 +35,15 @@ pub(crate) struct Token<'a> {
     scopes: Items<Scalar<'a>>,
     /// Unix time in seconds; 0 for tokens that never expire.
     expires_at: Scalar<'a>,
+    granular_scopes: Items<Grant<'a>>,
+}
+
+/// A permission, and the objects to which it is limited.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, bound = "'de: 'a")]
+struct Grant<'a> {
+    scope: Scalar<'a>,
+    target_ids: Items<Scalar<'a>>,
 }
 
 /// Returns the path of the request for a token.
@@ -48,6 +59,14 @@ impl<'a> Token<'a> {
 
     pub(crate) fn permissions(&self) -> impl Iterator<Item = &str> {
         self.scopes.items().map(Scalar::text)
+    }
+
+    /// Returns the ids of the accounts to which the token is limited, of both kinds.
+    pub(crate) fn accounts(&self) -> BTreeSet<String> {
+        let grants = self.granular_scopes.items();
+        let grants = grants.filter(|grant| grant.scope.text().starts_with("whatsapp_business_"));
+        let ids = grants.flat_map(|grant| grant.target_ids.items().map(Scalar::text));
+        ids.filter(|id| is_id(id)).map(str::to_owned).collect()
     }
 
     /// Returns when the token ends, such as `within 3 days, on 2027-01-17`, if that is soon. The

@@ -57,7 +57,9 @@ impl ChannelManagement {
         phone: Phone,
     ) -> Result<ProbeOutcome, ChannelError> {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let prover = channel.prover().ok_or_else(|| self.unsupported(instance))?;
+        let prover = channel
+            .prover()
+            .ok_or_else(|| self.unsupported(instance.transport))?;
         if probe.is_message() && (instance.paused || instance.held || self.node.is_sending_held()) {
             let message = "sending is paused".to_owned();
             return Err(ManagementError::Refused { code: 0, message }.into());
@@ -67,7 +69,9 @@ impl ChannelManagement {
 
     fn collect_here(&self, instance: &Instance, run: ProofRun) -> Collected {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let prover = channel.prover().ok_or_else(|| self.unsupported(instance))?;
+        let prover = channel
+            .prover()
+            .ok_or_else(|| self.unsupported(instance.transport))?;
         Ok(prover.collect(instance, &secrets, run)?)
     }
 }

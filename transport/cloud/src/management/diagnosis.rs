@@ -59,10 +59,15 @@ pub(super) async fn run(
     checks.extend(permissions(&token));
     checks.extend(number.body.iter().flat_map(number::checks));
     checks.extend(number.refusal.as_deref().map(lookup_refused));
-    checks.extend(number::check_account(
-        &access.number,
-        &numbers.unwrap_or_default(),
-    ));
+    let is_receiving = last_callback.is_some_and(|at| now.since(at) < RECEIVING_WITHIN);
+    // Of several Messaging accounts, the health may name another than the one that is billed.
+    let has_one_account = fields::billed_account(settings).is_none();
+    let body = number.body.as_deref().filter(|_| has_one_account);
+    let of_account = number::check_account(&access.number, &numbers.unwrap_or_default());
+    checks.extend(
+        of_account
+            .or_else(|| number::check_messaging_account(&access.account, body?, is_receiving)),
+    );
     let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
     checks.push(match (app, subscribed) {
         (None, _) => no_callbacks(),
@@ -72,7 +77,7 @@ pub(super) async fn run(
             number: number.body.as_deref().unwrap_or_default(),
             subscribed_apps: &subscribed,
             subscriptions: of_app.as_ref().and_then(|read| read.as_deref().ok()),
-            is_receiving: last_callback.is_some_and(|at| now.since(at) < RECEIVING_WITHIN),
+            is_receiving,
         }
         .check(),
     });

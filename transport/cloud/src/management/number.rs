@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use serde::Deserialize;
+use serde_json::Value;
 use zajil_model::problem;
 use zajil_transport::Check;
 
@@ -28,7 +29,7 @@ struct Number<'a> {
 #[serde(default, bound = "'de: 'a")]
 struct Numbers<'a> {
     data: Items<Listed<'a>>,
-    paging: serde_json::Value,
+    paging: Value,
 }
 
 #[derive(Debug, Deserialize)]
@@ -49,6 +50,33 @@ pub(super) fn check_account(number: &str, list: &[u8]) -> Option<Check> {
             problem::copy_both_ids(),
         )
     })
+}
+
+/// Notices the id of the WhatsApp account, for which Meta may accept a subscription that brings no
+/// callbacks. If callbacks arrive all the same, only changes of templates are at risk.
+pub(super) fn check_messaging_account(
+    account: &str,
+    number: &[u8],
+    is_receiving: bool,
+) -> Option<Check> {
+    let number: Value = serde_json::from_slice(number).ok()?;
+    let named = accounts_in_health(&number);
+    let other = named.first().filter(|_| !named.contains(&account))?;
+    let finding = problem::messaging_account_differs(other);
+    Some(Check {
+        ok: is_receiving,
+        ..bad("waba_id", finding, problem::enter_messaging_account(other))
+    })
+}
+
+/// Returns the Messaging accounts that the `health_status` of a number names.
+pub(super) fn accounts_in_health(number: &Value) -> Vec<&str> {
+    let entities = number["health_status"]["entities"].as_array();
+    let entities = entities.into_iter().flatten();
+    let accounts = entities.filter(|entity| entity["entity_type"] == "WABA");
+    accounts
+        .filter_map(|entity| entity["id"].as_str())
+        .collect()
 }
 
 pub(super) fn checks(body: &Bytes) -> Vec<Check> {

@@ -259,3 +259,19 @@ async fn number_of_another_business_account_fails() {
         [""; 0]
     );
 }
+
+#[tokio::test]
+async fn other_account_in_the_health_fails_until_callbacks_arrive() {
+    let entity = json!({"entity_type": "WABA", "id": "42", "can_send_message": "AVAILABLE"});
+    for (silent_hours, ok) in [(None, false), (Some(1), true)] {
+        let checks = diagnosed(|meta| {
+            meta.number["health_status"]["entities"][0] = entity.clone();
+            meta.silent_hours = silent_hours;
+        })
+        .await;
+
+        let check = named(&checks, "waba_id");
+        assert_eq!(check.finding, problem::messaging_account_differs("42"));
+        assert_eq!(check.ok, ok);
+    }
+}

@@ -3,6 +3,7 @@
 
 mod connecting;
 mod diagnosing;
+mod discovering;
 mod files;
 mod isolation;
 mod managing;

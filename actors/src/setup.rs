@@ -115,13 +115,20 @@ impl Setups {
         task.await.map_err(|_| EngineError::OutcomeUnknown)?
     }
 
-    /// Checks whether an instance can send and receive, and updates its warnings.
+    /// Checks whether an instance can send and receive, and updates its warnings. If its app is not
+    /// subscribed, this tries again, because only the attempt shows why the channel refuses.
     ///
     /// # Errors
     /// The channel has no checks, or the secrets of the instance cannot be decrypted.
     #[boxed]
     pub async fn check(&self, instance: &Arc<Instance>) -> Result<Vec<Check>, ChannelError> {
-        let checks = self.management.check_instance(instance).await?;
+        let mut checks = self.management.check_instance(instance).await?;
+        if checks.iter().any(findings::lacks_subscription) {
+            match self.management.subscribe(instance).await {
+                Ok(()) => checks = self.management.check_instance(instance).await?,
+                Err(error) => findings::explain_subscription(&mut checks, &error),
+            }
+        }
         self.record(instance, Findings::of(&checks)).await;
         Ok(checks)
     }
@@ -191,6 +198,9 @@ impl Setups {
             let (checked, read) = join(check, self.read_contents(before, instance)).await;
             (checks, of_contents) = (checked.unwrap_or_default(), read);
         }
+        if let Err(error) = &subscribed {
+            findings::explain_subscription(&mut checks, error);
+        }
         warnings.extend(
             checks
                 .iter()
@@ -203,9 +213,13 @@ impl Setups {
             && findings.callbacks == Verdict::Unknown
             && before.is_none_or(|before| route(before) != route(instance))
         {
-            let warning = problem::events_not_subscribed(error);
+            let warning = findings::refusal(error);
+            let warning = warning.unwrap_or_else(|| problem::events_not_subscribed(error));
             warnings.push(warning.clone());
             findings.callbacks = Verdict::Faulty(warning);
+        } else if let Err(error) = &subscribed {
+            let refusal = findings::refusal(error);
+            warnings.extend(refusal.filter(|refusal| !findings::is_quoted(&checks, refusal)));
         }
         // The warning was about the earlier token. The daily check looks at the new one.
         if findings.token == Verdict::Unknown

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use zajil_model::channel_warning::{ChannelWarning, WarningKind};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem, code};
-use zajil_transport::{Check, TransportEvent};
+use zajil_transport::{Check, ManagementError, TransportEvent};
 
 use super::Setups;
 use crate::callbacks::report::ReportEvents;
+use crate::channel_management::ChannelError;
 use crate::runtime::EngineError;
 
 /// Names of the checks that must pass for callbacks to arrive.
@@ -56,6 +57,37 @@ pub(super) fn warning(check: &Check) -> Problem {
     let finding = check.finding.clone().into_sentence();
     let remedy = check.remedy.iter().cloned();
     remedy.fold(finding, problem::followed_by)
+}
+
+/// Whether this check has found that the account does not send its events to the app.
+pub(super) fn lacks_subscription(check: &Check) -> bool {
+    let remedy = check.remedy.as_ref().map(Problem::code);
+    *check.name == *WAY_OF_CALLBACKS && remedy == Some(code::REPLACE_TOKEN)
+}
+
+/// Puts the channel's own reason in the place of the finding that the app is not subscribed.
+pub(super) fn explain_subscription(checks: &mut [Check], error: &ChannelError) {
+    let unsubscribed = checks.iter_mut().find(|check| lacks_subscription(check));
+    if let Some((check, refusal)) = unsubscribed.zip(refusal(error)) {
+        check.finding = refusal;
+        check.remedy = Some(problem::compare_business_id());
+    }
+}
+
+/// Returns the problem of a subscription that has failed. `None` if the channel has not responded.
+pub(super) fn refusal(error: &ChannelError) -> Option<Problem> {
+    match error {
+        ChannelError::Channel(ManagementError::Refused { message, .. }) => {
+            Some(problem::subscription_refused(message))
+        }
+        _ => None,
+    }
+}
+
+/// Whether a check already shows the channel's words in this refusal.
+pub(super) fn is_quoted(checks: &[Check], refusal: &Problem) -> bool {
+    let mut quotes = checks.iter().map(|check| check.finding.value("quote"));
+    quotes.any(|quote| quote == refusal.value("quote"))
 }
 
 impl Setups {

@@ -36,6 +36,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(changes::connect_instance)
         .serve(changes::disconnect_instance)
         .serve(changes::logout_instance)
+        .serve(channel::discover_numbers)
         .serve(channel::check_instance)
         .serve(channel::register_instance)
         .serve(proof::record_answers)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use zajil_actors::channel::Channels;
 use zajil_actors::directory::{self, check_instance_name};
-use zajil_contract::instances::{InstanceChange, NewInstance};
+use zajil_contract::instances::{ChannelCredentials, InstanceChange, NewInstance};
 use zajil_contract::json::JsonValue;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::field;
@@ -30,6 +30,32 @@ pub(super) struct InstancePatch {
     settings: Option<instance::TransportSettings>,
     pace: Option<PaceSpec>,
     queue: Option<bool>,
+}
+
+/// The checked fields of [`ChannelCredentials`].
+pub(super) struct Credentials {
+    pub(super) channel: Arc<dyn TransportFactory>,
+    pub(super) settings: instance::TransportSettings,
+    pub(super) secrets: Secrets,
+}
+
+/// Reports invalid fields. The channel itself says which of them it needs.
+pub(super) fn check_credentials(
+    body: ChannelCredentials<'_>,
+    channels: &Channels,
+    left_out: &[LeftOutChannel],
+    report: &mut ValidationReport,
+) -> Option<Credentials> {
+    let named = body.transport.as_deref().unwrap_or("cloud");
+    let channel = Arc::clone(find_channel(Some(named), channels, left_out, report)?);
+    let settings = read_settings(body.transport_settings, &*channel, report).unwrap_or_default();
+    let secrets = read_secrets(body.secrets, &*channel, report).unwrap_or_default();
+    refuse_unknown_secrets(&*channel, report);
+    Some(Credentials {
+        channel,
+        settings,
+        secrets,
+    })
 }
 
 /// Reports invalid fields. Returns `None` without a valid name or channel.
@@ -148,13 +174,15 @@ fn read_settings(
     report: &mut ValidationReport,
 ) -> Option<instance::TransportSettings> {
     let fields = factory.fields().iter().filter(|field| !field.secret);
-    read_fields(
+    let mut settings = read_fields(
         object,
         SETTINGS,
         fields,
         instance::TransportSettings::set,
         report,
-    )
+    )?;
+    factory.complete(&mut settings);
+    Some(settings)
 }
 
 /// New settings replace all earlier ones. Only a `null` shows that the client means to remove one.

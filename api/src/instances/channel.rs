@@ -1,17 +1,37 @@
-//! Routes that ask the channel of an instance: to check it, and to register its number.
+//! Routes that ask a channel: to list its numbers, to check an instance, and to register its number.
 
 use zajil_contract::causes::Cause;
 use zajil_contract::instances::{
-    CheckInstance, InstanceCheck, InstanceChecks, InstanceDetail, RegisterInstance,
+    CheckInstance, DiscoverNumbers, DiscoveredNumber, InstanceCheck, InstanceChecks,
+    InstanceDetail, RegisterInstance,
 };
 use zajil_contract::words::CheckState;
 use zajil_model::problem::{Problem, code};
-use zajil_transport::Check;
+use zajil_transport::{Check, Field, FoundNumber};
 
+use super::body::check_credentials;
 use super::lookup::find;
 use super::show_instance;
 use crate::call::Call;
-use crate::error::Answer;
+use crate::error::{Answer, ApiError};
+
+pub(super) async fn discover_numbers(
+    call: &Call<DiscoverNumbers>,
+) -> Answer<Vec<DiscoveredNumber>> {
+    let (body, mut report) = call.body_and_report()?;
+    let left_out = &call.config.left_out_channels;
+    let given = check_credentials(body, call.channels(), left_out, &mut report);
+    call.validate(report)?;
+    let given = given.ok_or(ApiError::INTERNAL)?;
+    let (kind, fields) = (given.channel.kind(), given.channel.fields());
+    let discovery = call
+        .channel_management()
+        .discover(kind, &given.settings, &given.secrets)
+        .await?;
+    call.warn(discovery.warnings);
+    let numbers = discovery.numbers.into_iter();
+    Ok(numbers.map(|number| show_found(number, fields)).collect())
+}
 
 pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<InstanceChecks> {
     let instance = find(call, &call.id).await?;
@@ -38,6 +58,18 @@ pub(super) async fn register_instance(call: &Call<RegisterInstance>) -> Answer<I
     let registered = call.instances().register(&instance, &body.pin.0);
     let barrier = registered.await.map_err(|error| call.doubting(error))?;
     Ok(show_instance(call, &instance, barrier).await)
+}
+
+fn show_found(number: FoundNumber, fields: &[Field]) -> DiscoveredNumber {
+    let setting = |field: &Field| {
+        let value = number.settings.get(field.name)?;
+        Some((field.name.to_owned(), value.to_owned()))
+    };
+    DiscoveredNumber {
+        transport_settings: fields.iter().filter_map(setting).collect(),
+        phone_number: number.phone,
+        display_name: number.name,
+    }
 }
 
 /// A check that passes is doubtful if it has advice, or if it rests on no evidence: Meta has not shown

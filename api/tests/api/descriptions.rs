@@ -150,9 +150,11 @@ fn examples<'d>(document: &'d Value, operation: &'d Value) -> Vec<(&'d String, S
     examples.collect()
 }
 
-/// Operations whose examples are not sent. The first two need the password of a user. The others
-/// would post events to the URL of the example webhook, which belongs to somebody else.
-const NOT_SENT: [&str; 4] = [
+/// Operations whose examples are not sent. The first needs an account at Meta, and the next two the
+/// password of a user. The others would post events to the URL of the example webhook, which belongs
+/// to somebody else.
+const NOT_SENT: [&str; 5] = [
+    "discover_numbers",
     "login",
     "change_password",
     "resend_webhook_events",

@@ -57,6 +57,22 @@ request_body! {
 }
 
 request_body! {
+    /// The credentials whose numbers are listed. Zajil does not store them.
+    #[schema(example = json!({ "secrets": { "access_token": "EAAG…" } }))]
+    pub struct ChannelCredentials<'a> {
+        /// The channel to ask. Default: `cloud`.
+        #[schema(example = "cloud")]
+        transport: Option<String>,
+        /// Settings that you already know. With `waba_id`, only that account is searched.
+        #[schema(like = FieldSchema::object::<TransportSettings>().optional())]
+        transport_settings: Unread<'a>,
+        /// `access_token`, and `app_secret` if the Meta app requires a proof of it.
+        #[schema(like = Option::<Parameters>::describe())]
+        secrets: Unread<'a>,
+    }
+}
+
+request_body! {
     /// What the channel needs to register a number.
     #[schema(example = json!({ "pin": "123456" }))]
     pub struct Registration {

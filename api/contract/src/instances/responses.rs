@@ -90,7 +90,7 @@ pub struct TransportSettings {
     pub script: Option<String>,
     /// Meta's id of the phone number.
     pub phone_number_id: Option<String>,
-    /// Meta's id of the WhatsApp Business account.
+    /// Meta's id of the Messaging account, formerly the WhatsApp Business account.
     pub waba_id: Option<String>,
     /// Meta's id of the app.
     pub app_id: Option<String>,
@@ -99,7 +99,8 @@ pub struct TransportSettings {
     /// `true` if marketing templates go through Meta's Marketing Messages API even before Meta
     /// requires it.
     pub marketing_messages: Option<String>,
-    /// Meta's id of the Messaging account that every message is billed to.
+    /// Meta's id of the Messaging account that every message is billed to. It takes the place of
+    /// `waba_id`.
     pub messaging_account_id: Option<String>,
     /// The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.
     pub limit_waba_id: Option<String>,
@@ -111,6 +112,18 @@ pub struct TransportSettings {
     pub first_contacts_per_day: Option<String>,
     /// `true` if a linked phone stores the messages of its groups.
     pub receive_groups: Option<String>,
+}
+
+/// A number that an access token reaches.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct DiscoveredNumber {
+    /// The phone number, with its country code.
+    pub phone_number: String,
+    /// The name that recipients see.
+    pub display_name: String,
+    /// The settings with which you can create an instance for this number.
+    #[schema(value_type = TransportSettings)]
+    pub transport_settings: BTreeMap<String, String>,
 }
 
 /// An instance in a list.

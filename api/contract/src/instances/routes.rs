@@ -3,8 +3,9 @@
 use zajil_model::access::Role::{Admin, Viewer};
 
 use super::{
-    InstanceChange, InstanceChecks, InstanceDetail, InstanceStatus, InstanceSummary, NewInstance,
-    Pacing, PacingFields, PacingSet, Registration, Unconfirmed,
+    ChannelCredentials, DiscoveredNumber, InstanceChange, InstanceChecks, InstanceDetail,
+    InstanceStatus, InstanceSummary, NewInstance, Pacing, PacingFields, PacingSet, Registration,
+    Unconfirmed,
 };
 use crate::envelope::Done;
 use crate::route::Access::{KeyOrUser, User};
@@ -23,6 +24,20 @@ routes! {
         returns: InstanceDetail,
         message: "Instance created successfully",
         reference: "Instances" [201 = "The new instance."],
+    }
+
+    /// Lists the numbers that an access token reaches.
+    ///
+    /// Pass the `transport_settings` of one of them when you create an instance. Nothing is stored, or
+    /// changed at Meta. `warnings` says why a number may be missing.
+    DiscoverNumbers {
+        discover_numbers: POST "/channel-numbers/discover",
+        access: User(Admin),
+        repeatable: true,
+        no_audit: ChangesNothing,
+        body: ChannelCredentials<'a>,
+        returns: Vec<DiscoveredNumber>,
+        reference: "Instances" [200 = "The numbers."],
     }
 
     /// Updates the given fields of an instance.
@@ -104,8 +119,8 @@ routes! {
 
     /// Checks whether an instance can send and receive messages.
     ///
-    /// The instance needs the channel `cloud`: the simulator refuses this with
-    /// `unsupported_by_channel`.
+    /// If the Meta app is not subscribed to the number's account, this subscribes it. The instance
+    /// needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
     CheckInstance {
         check_instance: POST "/instances/{instance}/check",
         access: User(Admin),

@@ -58,7 +58,7 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
     ),
     (
         "They act at Meta, and change no message and no consent.",
-        "check_instance register_instance record_answers run_probe read_inbound unpause_channel_template",
+        "discover_numbers check_instance register_instance record_answers run_probe read_inbound unpause_channel_template",
     ),
     (
         "It ends a wait for callbacks, which the simulated channel does not need.",

@@ -177,6 +177,18 @@ async fn proof_passes_and_leaves_nothing_personal() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn temporary_token_is_only_a_warning() -> Result<()> {
+    let in_an_hour = jiff::Timestamp::now().as_second() + 3_600;
+    let proof = Proof::with_setup(json!({ "token_expires_at": in_an_hour })).await?;
+
+    let (code, output) = proof.run("--yes").await?;
+
+    assert_eq!(code, Some(0), "{output}");
+    assert!(output.contains("warning    The access token"), "{output}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn each_changed_behaviour_is_reported_alone() -> Result<()> {
     let cases = [
         ("no_callback_data", "receipts"),

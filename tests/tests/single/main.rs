@@ -13,6 +13,7 @@ mod cloud_callbacks;
 mod cloud_campaigns;
 mod cloud_conversations;
 mod cloud_daily_limit;
+mod cloud_discovery;
 mod cloud_edited_templates;
 mod cloud_holds;
 mod cloud_isolation;

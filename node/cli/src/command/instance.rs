@@ -21,6 +21,7 @@ use update::UpdateArgs;
 mod check;
 mod create;
 mod delete;
+mod discover;
 mod fields;
 mod linked_phone;
 mod pair;
@@ -65,14 +66,25 @@ pub struct Named {
 #[derive(Debug, Subcommand)]
 pub enum InstanceAction {
     /// Create a number. Without --transport, the number is simulated and sends nothing to WhatsApp.
+    ///
+    /// A Cloud API number needs only its three secrets. Zajil finds the ids, and asks which number
+    /// you want if the access token reaches several.
     #[command(after_help = examples(&[
         "zajil number create test",
+        "zajil number create shop --transport cloud \\\n  \
+         --secret access_token=- --secret app_secret=- --secret verify_token=-",
         "zajil number create shop --transport cloud \\\n  \
          --option phone_number_id=123 --option waba_id=456 --option app_id=789 \\\n  \
          --secret access_token=@token.txt --secret app_secret=@app-secret.txt \\\n  \
          --secret verify_token=@verify-token.txt",
     ]))]
     Create(create::CreateArgs),
+    /// List the Cloud API numbers that an access token reaches at Meta, with their ids.
+    #[command(after_help = examples(&[
+        "zajil number discover",
+        "zajil number discover --secret access_token=@token.txt",
+    ]))]
+    Discover(discover::DiscoverArgs),
     /// List the numbers of the account.
     #[command(after_help = examples(&["zajil number list"]))]
     List,
@@ -223,6 +235,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
     let (client, json) = (&client(settings, &args)?, args.target.json);
     match args.action {
         InstanceAction::Create(create) => create::run(client, create, json).await,
+        InstanceAction::Discover(search) => discover::run(client, search, json).await,
         InstanceAction::List => {
             let instances = client.call(ListInstances::call()).await?;
             Ok(output::print_table(&instances, LIST_COLUMNS, json)?)

@@ -9,8 +9,9 @@ use clap::Args;
 use zajil_contract::instances::{CreateInstance, GetInstance, NewInstance, PacingFields, Rate};
 use zajil_contract::route::Fields;
 use zajil_contract::words::ConnectionStatus;
+use zajil_model::phone::Phone;
 
-use super::{fields, pair, screen, secrets};
+use super::{discover, fields, pair, screen, secrets};
 use crate::client::{Client, NodeClient};
 use crate::command::rate;
 use crate::{input, output};
@@ -27,6 +28,10 @@ pub struct CreateArgs {
     /// or `simulator` for tests.
     #[arg(long, default_value = "simulator", value_name = "NAME")]
     pub transport: String,
+    /// Which of the Cloud API numbers that the access token reaches to connect, such as
+    /// +966501234567. Zajil finds its ids.
+    #[arg(long, value_name = "PHONE")]
+    pub phone: Option<Phone>,
     /// Option of the connection, such as phone_number_id=123. Can be repeated.
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = pair)]
     pub options: Vec<(String, String)>,
@@ -50,7 +55,8 @@ pub struct CreateArgs {
 }
 
 pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Result<()> {
-    let created = client.call(CreateInstance::call(request(args)?)).await?;
+    let body = request(client, args).await?;
+    let created = client.call(CreateInstance::call(body)).await?;
     output::warnings(&created);
     if json {
         return Ok(output::print_json(&created.json())?);
@@ -71,7 +77,7 @@ pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Re
 }
 
 /// Returns the body of the request that creates the instance.
-fn request(create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
+async fn request(client: &NodeClient, create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
     let script = create.script.as_deref().map(input::read_file);
     let mut settings = BTreeMap::from_iter(create.options);
     for (key, value) in [("address", create.address), ("script", script.transpose()?)] {
@@ -80,11 +86,19 @@ fn request(create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
     fields::check(&create.transport, false, settings.keys())?;
     let secrets = create.secrets.iter().map(|(name, _)| name);
     fields::check(&create.transport, true, secrets)?;
+    let secrets = secrets::read("--secret", create.secrets)?;
+    let (transport, known) = (create.transport.as_str(), secrets.as_ref());
+    if create.phone.is_some() || discover::is_needed(transport, &settings, known) {
+        let call = discover::request(transport, &settings, known);
+        let found = client.call(call).await?;
+        output::warnings(&found);
+        settings.extend(discover::choose(found.data, create.phone)?);
+    }
     Ok(NewInstance::fields()
         .instance_name(create.name)
         .transport(create.transport)
         .transport_settings(settings)
-        .secrets(secrets::read("--secret", create.secrets)?)
+        .secrets(secrets)
         .pacing(create.rate.map(|rate| PacingFields::fields().rate(rate)))
         .queue_while_disconnected(create.queue_while_disconnected))
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use tokio::time::{Instant, sleep};
+use zajil_contract::causes::code;
 use zajil_contract::inbound::Inbound;
 use zajil_contract::instances::{CheckInstance, GetInstance};
 use zajil_contract::people::GetPerson;
@@ -176,7 +177,14 @@ impl<'a> Session<'a> {
         let all = self.call(CheckInstance::call(&self.args.instance)).await?;
         let mut problems = String::new();
         for check in all.checks.into_iter().filter(|check| !check.ok) {
-            problems += &format!("{} {}\n", check.message, shown(&check.remedy));
+            let text = format!("{} {}", check.message, shown(&check.remedy));
+            // Meta's test number comes with a temporary token, which is enough for a proof.
+            let cause = check.cause.as_ref();
+            if cause.is_some_and(|cause| cause.code == code::TOKEN_ENDS) {
+                self.say(&format!("warning    {text}"));
+                continue;
+            }
+            problems += &format!("{text}\n");
             self.report.failed_checks.push(check.name);
         }
         expect(problems.is_empty(), problems)

@@ -35,8 +35,30 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   assert.equal((await site.api("GET", "/stats")).total, 101);
 });
 
+scenario("number is chosen from those that the token reaches", async (user, site) => {
+  await site.graph("PUT", "/setup", { whatsapp_account: "seems_subscribed" });
+  await user.follow("Add number");
+  await user.fill({ instance_name: "shop", ...META.secrets, access_token: "wrong" });
+  await user.press("Find numbers");
+  await user.page.locator("[name=access_token][aria-invalid]:focus").waitFor();
+
+  await user.fill({ access_token: META.secrets.access_token });
+  await user.press("Find numbers");
+  const third = user.page.locator("[name=found] option", { hasText: "+15550100002" });
+  await user.fill({ found: (await third.getAttribute("value")) ?? "" });
+  await user.inspect("number-choice");
+  await user.follow("Add number");
+
+  await user.sees("step:done", "li[data-key=access_token]");
+  const { transport_settings: chosen } = await site.api("GET", "/instances/shop");
+  assert.equal(chosen.phone_number_id, "200000000000003");
+  assert.equal(chosen.waba_id, META.settings.waba_id);
+  assert.equal(chosen.app_id, META.settings.app_id);
+});
+
 scenario("wrong token is explained and replaced", async (user, site) => {
   await user.follow("Add number");
+  await user.press("css=#typed-ids summary");
   await user.fill({
     instance_name: "shop",
     ...META.settings,

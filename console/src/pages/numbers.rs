@@ -1,6 +1,7 @@
 //! The list of numbers, the commands for one, and the choice of one in other forms.
 
 pub(crate) mod detail;
+mod discovery;
 pub(crate) mod setup;
 
 use askama::Template;

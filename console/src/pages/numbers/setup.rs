@@ -10,15 +10,24 @@ use zajil_contract::instances::{
 use zajil_contract::linked_phones::{NewPairing, StartPairing};
 use zajil_contract::route::{Call, Route};
 
+use super::discovery::{self, FOUND, IDS};
 use super::{CLOUD, LINKED_PHONE, SIMULATOR};
 use crate::failure::Outcome;
+use crate::form::Form;
 use crate::pages::rules::entered_rate;
 use crate::view::notice::Notice;
 use crate::visit::Visit;
 
 // Each transport names its own settings and secrets, so the contract has them as maps.
 const SETTINGS: [&str; 4] = ["phone_number_id", "waba_id", "app_id", "pairing"];
-const SECRETS: [&str; 3] = ["access_token", "app_secret", "verify_token"];
+pub(super) const SECRETS: [&str; 3] = ["access_token", "app_secret", "verify_token"];
+const FOUND_SETTINGS: [&str; 5] = [
+    "phone_number_id",
+    "waba_id",
+    "messaging_account_id",
+    "app_id",
+    "appsecret_proof",
+];
 
 #[derive(Template)]
 #[template(path = "numbers/new.html")]
@@ -41,13 +50,30 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
     })
 }
 
+/// A number of the Cloud API whose ids are not all typed is chosen from a list first.
 pub(crate) async fn create(visit: &Visit) -> Outcome {
+    let form = &visit.form;
+    let is_typed = IDS.iter().all(|name| form.has(name));
+    let needs_choice = form.text("transport") == CLOUD && !is_typed;
+    if form.has("find") || (needs_choice && !form.has(FOUND)) {
+        return discovery::find(visit).await;
+    }
+    let chosen = Form::parse(form.text(FOUND).as_bytes());
+    let settings = if needs_choice {
+        chosen.filled(&FOUND_SETTINGS)
+    } else {
+        form.filled(&SETTINGS)
+    };
     let number = NewInstance::fields()
-        .instance_name(visit.form.optional("instance_name"))
-        .transport(visit.form.optional("transport"))
-        .transport_settings(visit.form.filled(&SETTINGS))
-        .secrets(visit.form.filled(&SECRETS));
-    lead_to_checklist(visit, CreateInstance::call(number), "create").await
+        .instance_name(form.optional("instance_name"))
+        .transport(form.optional("transport"))
+        .transport_settings(settings)
+        .secrets(form.filled(&SECRETS));
+    let created = lead_to_checklist(visit, CreateInstance::call(number), "create").await;
+    match created {
+        Err(failure) if needs_choice => Err(failure.at("transport_settings", FOUND)),
+        other => other,
+    }
 }
 
 pub(crate) async fn check(visit: &Visit) -> Outcome {
@@ -68,6 +94,12 @@ pub(crate) async fn replace_ids(visit: &Visit) -> Outcome {
     settings.retain(|_, value| value.is_some());
     for (name, id) in visit.form.filled(&SETTINGS) {
         settings.insert(name.to_owned(), Some(id.to_owned()));
+    }
+    // It takes the place of `waba_id`, and the form has one field for both.
+    if let Some(id) = visit.form.optional("waba_id")
+        && let Some(billed) = settings.get_mut("messaging_account_id")
+    {
+        *billed = Some(id.to_owned());
     }
     let change = InstanceChange::fields().transport_settings(settings);
     lead_to_checklist(visit, UpdateInstance::call(&visit.id, change), "change").await

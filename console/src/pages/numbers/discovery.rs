@@ -1,0 +1,59 @@
+//! The choice among the numbers that an access token reaches. The secrets stay in the browser's
+//! form, and each option carries the settings of its number.
+
+use askama::Template;
+use url::form_urlencoded::Serializer;
+use zajil_client::Client;
+use zajil_contract::causes::Cause;
+use zajil_contract::instances::{ChannelCredentials, DiscoverNumbers, DiscoveredNumber};
+
+use super::setup::SECRETS;
+use crate::failure::Outcome;
+use crate::view::field::Field;
+use crate::visit::Visit;
+
+/// Name of the field with the chosen number.
+pub(super) const FOUND: &str = "found";
+
+/// The ids that a user can type. With only some of them, they narrow the search.
+pub(super) const IDS: [&str; 3] = ["phone_number_id", "waba_id", "app_id"];
+
+#[derive(Template)]
+#[template(path = "numbers/found.html")]
+struct Choice<'a> {
+    visit: &'a Visit,
+    /// `None` if no number was found.
+    numbers: Option<Field>,
+    warnings: Vec<Cause>,
+}
+
+pub(super) async fn find(visit: &Visit) -> Outcome {
+    let credentials = ChannelCredentials::fields()
+        .transport_settings(visit.form.filled(&IDS))
+        .secrets(visit.form.filled(&SECRETS));
+    let reply = visit.api().call(DiscoverNumbers::call(credentials)).await?;
+    let field = Field::new(FOUND, visit.translate("Number")).hint(visit.translate(
+        "If a number is missing, assign its WhatsApp account and its Messaging account to the system user.",
+    ));
+    let field = reply.data.iter().fold(field, add_option);
+    visit.render(&Choice {
+        visit,
+        numbers: (!reply.data.is_empty()).then_some(field),
+        warnings: reply.causes,
+    })
+}
+
+fn add_option(field: Field, number: &DiscoveredNumber) -> Field {
+    let settings = &number.transport_settings;
+    let value = Serializer::new(String::new())
+        .extend_pairs(settings)
+        .finish();
+    // These marks keep the plus in front of the digits in Arabic.
+    let phone = format!("\u{2066}{}\u{2069}", number.phone_number);
+    let mut label = format!("{phone} · {}", number.display_name);
+    // It is set for a number that is listed once for each of its accounts.
+    if let Some(account) = settings.get("messaging_account_id") {
+        label += &format!(" · {account}");
+    }
+    field.option(value, label)
+}

@@ -228,6 +228,11 @@ impl Setups {
             findings.token = Verdict::Fine;
         }
         self.record(instance, findings).await;
+        // Templates then wait from the start, instead of failing until the first callback comes.
+        let is_block = |check: &Check| !check.ok && &*check.name == "health";
+        if checks.iter().any(is_block) {
+            self.instances.review_holds(instance).await;
+        }
         warnings.extend(of_contents);
         let needs_repeat = matches!(
             &subscribed,

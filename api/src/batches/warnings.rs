@@ -126,6 +126,7 @@ pub(super) async fn of_draft(api: &ApiState, record: &BatchRecord) -> Vec<Proble
     let mut warnings = super::template::warnings(api, record).await;
     if record.start_at.is_some() {
         warnings.extend(crate::instances::unheard::stops(api, record).await);
+        warnings.extend(Box::pin(crate::instances::waits::blocked_senders(api, record)).await);
     }
     warnings
 }
@@ -139,6 +140,7 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<Problem> {
         warnings.push(problem::rows_cancelled(rows, view.record.id));
     }
     warnings.extend(Box::pin(crate::instances::unheard::stops(api, &view.record)).await);
+    warnings.extend(Box::pin(crate::instances::waits::blocked_senders(api, &view.record)).await);
     warnings.extend(last_windows(api, view).await);
     warnings.extend(used_daily_limit(api, &view.record, None).await);
     let beyond = beyond_estimates(api, &view.record, view.eta, view.progress.accepted);

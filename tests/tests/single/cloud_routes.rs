@@ -164,7 +164,7 @@ async fn maximum_price_reaches_meta_and_chooses_the_route() -> Result<()> {
 
     let warning = problem::max_price(3_000).to_string();
     assert_eq!(created["warnings"], json!([warning]));
-    assert_eq!(answers(&scenario), ["marketing_lite"]);
+    assert_eq!(answers(&scenario), ["marketing_lite_dynamic"]);
     Ok(())
 }
 

@@ -23,6 +23,8 @@ pub(crate) fn of(failure: Failure) -> Advice {
         (Reason::Restricted, 3 | 10 | 33 | 100 | 200..=299 | 131_005) => Reason::MissingPermission,
         (Reason::Restricted, 131_042) => Reason::PaymentRequired,
         (Reason::Restricted, DROPPED) => Reason::Dropped,
+        // These codes come from the health of a number, and not from a message.
+        (Reason::Restricted, 141_000..142_000) => Reason::Restricted,
         (Reason::Restricted, code) if CALL_LIMITS.contains(&code) => Reason::Throttled,
         (Reason::Restricted, code) if MAINTENANCE.contains(&code) => Reason::Temporary,
         // A hold after errors at Meta is no verdict on the number or the template.

@@ -21,7 +21,7 @@ pub struct AutoPauseRules {
     /// `limited_percent` do not count.
     #[schema(example = 25)]
     pub failed_percent: Option<f64>,
-    /// The same for failures by WhatsApp's limit of marketing messages for each person (131049).
+    /// The same for marketing messages that Meta declines with the code 131049 or 131066.
     #[schema(example = 50)]
     pub limited_percent: Option<f64>,
     /// Pause if at least ten people opt out through the instances of the batch while it runs, and

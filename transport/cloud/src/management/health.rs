@@ -128,10 +128,14 @@ impl Entity<'_> {
                 solution.map(problem::quoted),
             )
         });
-        let infos = self
-            .additional_info
-            .items()
-            .map(|info| check(info.text(), None));
+        // Meta gives these notes neither a code nor a solution.
+        let infos = self.additional_info.items().map(|info| {
+            let is_about_name = info.text().contains("display name");
+            check(
+                info.text(),
+                is_about_name.then(problem::get_display_name_approved),
+            )
+        });
         let mut checks: Vec<Check> = problems.chain(infos).collect();
         if checks.is_empty() && self.can_send_message.get().is_some() {
             let reason = format!("it names no reason, only {}.", self.entity_type.text());

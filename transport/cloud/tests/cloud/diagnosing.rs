@@ -143,6 +143,8 @@ async fn limited_number_passes_and_shows_why() {
         named(&checks, "health").finding,
         problem::sending_limited("No display name.")
     );
+    let remedy = Some(problem::get_display_name_approved());
+    assert_eq!(named(&checks, "health").remedy, remedy);
 }
 
 #[tokio::test]

@@ -161,6 +161,9 @@ fn marketing_category(
     };
     let may_fall_back = refusal.is_none() && request["product_policy"] != "STRICT";
     match (is_marketing_api, refusal) {
+        (true, _) if setup.has_joined_marketing_api && has_max_price => {
+            Ok("marketing_lite_dynamic")
+        }
         (true, _) if setup.has_joined_marketing_api => Ok("marketing_lite"),
         (true, _) if !may_fall_back => Err(ApiError::new(134_102)),
         (_, Some(code)) => Err(ApiError::new(code)),

@@ -180,7 +180,7 @@ impl Session<'_> {
     pub(super) async fn deliver(&mut self, id: u64) -> Tried {
         match self.outcome(id).await? {
             None => Ok(()),
-            Some(131_030) => not_tried("add your phone as a recipient under WhatsApp > API Setup"),
+            Some(131_030) => not_tried("add your phone as a recipient under Step 1. Try it out"),
             Some(130_472 | 131_049 | 131_050 | 131_066) => {
                 not_tried("Meta sends this phone no marketing")
             }
@@ -216,7 +216,10 @@ impl Session<'_> {
                 Sent if sent || self.is_linked_phone => {
                     not_tried("it is only sent: is your phone online?")
                 }
-                Sent => differs("no signed callback came: check app_secret and the callback URL"),
+                Sent => differs(
+                    "no signed callback came: check app_secret and the callback URL, and publish \
+                     the Meta app",
+                ),
                 status => not_tried(format!("it is {status}: see `zajil message show {id}`")),
             };
         }

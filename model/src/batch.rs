@@ -19,6 +19,7 @@ use check::CountedStart;
 pub mod attempts;
 pub mod audience;
 pub mod auto_pause;
+pub mod auto_retry;
 pub mod check;
 pub mod cohort;
 mod deleted_groups;

@@ -20,6 +20,7 @@ use zajil_model::id::Epoch;
 use zajil_model::problem;
 use zajil_model::time::Mono;
 use zajil_storage::{StoreError, Totals, WriteResult};
+use zajil_tasks::AbortOnDrop;
 
 use super::check::RunningCheck;
 use super::job::BatchJob;
@@ -84,6 +85,7 @@ pub(super) struct BatchActorState {
     watch: BatchWatch,
     check: Option<RunningCheck>,
     order: Option<OrderTask>,
+    auto_retry: Option<AbortOnDrop<()>>,
     reviews: ReviewTimes,
     /// Why the batch must pause, as soon as the running job has ended.
     must_pause: Option<PauseCause>,
@@ -114,6 +116,7 @@ impl Actor for BatchActor {
             watch: BatchWatch::new(state),
             check: None,
             order,
+            auto_retry: None,
             reviews: ReviewTimes::default(),
             must_pause: None,
         })
@@ -154,6 +157,7 @@ impl Actor for BatchActor {
         state: &mut BatchActorState,
     ) -> Result<(), ActorProcessingErr> {
         state.check = None;
+        state.auto_retry = None;
         self.shared.close().await;
         state.order = None;
         Ok(())
@@ -212,6 +216,7 @@ impl BatchActor {
             BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
             BatchJob::ReleaseGroup(group, _) => record.release_group(*group)?,
             BatchJob::Order(step, _) => step.apply(record, progress, now)?,
+            BatchJob::AutoRetry(step, _) => step.apply(record),
             BatchJob::Template(review, _) => review.apply(record, progress, now)?,
             BatchJob::Checked(checked) => record.on_checked(*checked, now)?,
             BatchJob::CheckAgain(seen) => record.life.check_again(*seen),
@@ -220,6 +225,9 @@ impl BatchActor {
             }
             BatchJob::Command(BatchCommand::Pause, ..) if record.life.is_counting() => {
                 record.withdraw_start(now)
+            }
+            BatchJob::Command(BatchCommand::Cancel, ..) if record.has_retry_to_cancel() => {
+                record.cancel_auto_retry()
             }
             BatchJob::Command(command, after, ..) => {
                 let is_copying = record.copying.is_some() || record.order.is_some();
@@ -247,6 +255,9 @@ impl BatchActor {
             BatchJob::Pause(_) | BatchJob::RetryNotify => CommandEffect::Unchanged,
         };
         record.check_groups_after(job, was)?;
+        if was != BatchState::Finished && record.life.state == BatchState::Finished {
+            record.plan_auto_retry(now);
+        }
         if record.life.state != BatchState::Paused {
             record.pause_cause = None;
             // The rows of a batch that is not checked leave at once.
@@ -268,7 +279,8 @@ impl BatchActor {
         let write = row.replace(state.stored.clone(), &record);
         let bytes = write.value.clone();
         let mut writes = vec![write];
-        if record.life.state == BatchState::Finished {
+        writes.extend_from_slice(job.other_rows());
+        if record.life.state == BatchState::Finished && record.retry_planned_at().is_none() {
             // All messages are settled, so no instance needs a notification.
             writes.push(record.active_row().delete());
         }
@@ -318,6 +330,12 @@ impl BatchActor {
                 self.follow_check(myself, &mut state.check);
                 self.follow_order(&mut state.order);
                 self.notify(myself, state, job);
+            }
+            Ok(WriteResult::Conflict { key, .. })
+                if job.other_rows().iter().any(|row| row.key == key) =>
+            {
+                job.answer(Err(BatchError::Outdated));
+                self.run_next(myself, state);
             }
             Ok(WriteResult::Conflict {
                 current: Some(current),
@@ -415,7 +433,7 @@ impl BatchActor {
     }
 
     /// Performs the regular check: repeats notifications, starts or ends the batch when it is time,
-    /// checks its audience, counts its messages, or stops an idle actor.
+    /// checks its audience, counts its messages, makes its planned retry, or stops an idle actor.
     fn on_tick(&self, myself: &ActorRef<BatchMsg>, state: &mut BatchActorState) {
         if state.busy || state.counting {
             return;
@@ -449,6 +467,8 @@ impl BatchActor {
             }
         } else if !life.state.is_ended() {
             self.count(myself, state, record);
+        } else if record.retry_planned_at().is_some() {
+            self.follow_auto_retry(&mut state.auto_retry);
         } else if state.notify_at.is_none() && self.is_idle(mono) {
             myself.stop(None);
         }

@@ -104,6 +104,7 @@ impl NewBatch {
             rules: self.rules,
             pause_cause: None,
             retry_of: None,
+            auto_retry: None,
             copying: None,
             copies: 0,
             order: None,
@@ -163,6 +164,7 @@ impl Batches {
     ) -> Result<BatchRecord, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
+        self.check_auto_retry(new.rules.retry_declined).await?;
         let senders = self.senders_of(account, &new.instances).await?;
         Ok(new.into_record(self.new_id(id).await?, account, senders, now))
     }

@@ -6,6 +6,7 @@ use zajil_model::batch::BatchCommand;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::check::Checked;
 use zajil_model::time::Timestamp;
+use zajil_storage::RowWrite;
 
 use super::BatchError;
 use super::change::ChangeBatch;
@@ -13,6 +14,7 @@ use super::incomplete::MarkCopy;
 use super::order::steps::OrderStep;
 use super::replace::ReplaceStep;
 use super::restore::RestoreStep;
+use super::retry::automatic::RetryStep;
 use super::review::TemplateReview;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
@@ -26,6 +28,7 @@ pub(super) enum BatchJob {
     Order(OrderStep, BatchReply),
     Restore(RestoreStep, BatchReply),
     Replace(ReplaceStep, BatchReply),
+    AutoRetry(Box<RetryStep>, BatchReply),
     /// This group of contacts is about to be deleted.
     ReleaseGroup(i64, BatchReply),
     /// The templates of the instances were read, for a request or by the actor itself.
@@ -56,6 +59,7 @@ impl BatchJob {
                 | Self::Change(_, reply)
                 | Self::Order(_, reply)
                 | Self::Restore(_, reply)
+                | Self::AutoRetry(_, reply)
                 | Self::Template(_, Some(reply))
                 | Self::MarkCopy(_, reply),
                 answer,
@@ -65,12 +69,21 @@ impl BatchJob {
         }
     }
 
+    /// Returns the rows that are written together with the changed batch.
+    pub(super) fn other_rows(&self) -> &[RowWrite] {
+        match self {
+            Self::AutoRetry(step, _) => step.rows(),
+            _ => &[],
+        }
+    }
+
     /// Whether the instances must be notified.
     pub(super) fn notifies_instances(&self) -> bool {
         match self {
-            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..) | Self::ReleaseGroup(..) => {
-                false
-            }
+            Self::Command(BatchCommand::Seal, ..)
+            | Self::MarkCopy(..)
+            | Self::ReleaseGroup(..)
+            | Self::AutoRetry(..) => false,
             Self::Order(step, _) => step.notifies_instances(),
             _ => true,
         }

@@ -130,6 +130,8 @@ impl Batches {
                 }
             }
         }
+        // A finished batch stays in the list while it plans a retry.
+        records.retain(|record| record.life.state != BatchState::Finished);
         Ok(records)
     }
 

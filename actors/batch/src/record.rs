@@ -8,6 +8,7 @@ use zajil_model::advice::Advice;
 pub use zajil_model::batch::Duplicates;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::auto_retry::AutoRetry;
 use zajil_model::batch::cohort::UsedLanguages;
 use zajil_model::batch::languages::Languages;
 use zajil_model::batch::order::{Bookmark, Order};
@@ -206,6 +207,9 @@ pub struct BatchRecord {
     pub pause_cause: Option<PauseCause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_of: Option<RetryOf>,
+    /// `None` until the batch finishes, and when nothing is left to retry. Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auto_retry: Option<AutoRetry>,
     /// The sources of all audiences that the batch has taken. Empty if version 0.4 has taken them.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub audience: Audience,

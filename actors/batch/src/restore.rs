@@ -5,6 +5,7 @@ use zajil_actors_records::directory::stored_accounts;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::Audience;
+use zajil_model::batch::auto_retry::AutoRetry;
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
@@ -50,6 +51,10 @@ pub fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
         [Some(mut record), Some(ours), Some(theirs)] if row.base != row.theirs => {
             record.life = ours.life;
             record.life.adopt(&theirs.life);
+            // The old store knows whether the retry was made.
+            if ours.auto_retry != Some(AutoRetry::Cancelled) {
+                record.auto_retry = theirs.auto_retry;
+            }
             Some(encode(&record))
         }
         _ => Some(merged),
@@ -94,6 +99,7 @@ pub async fn mark_unconfirmed(rows: &dyn RowStore, hold: RestoreHold) -> Result<
         let row = store::BATCHES.row(found.account, found.id);
         if let (Some(mut record), version) = row.get_with_version(rows).await? {
             record.life.doubt = Some(hold.doubt(&record.life, record.start_at));
+            record.doubt_auto_retry(hold.lost_until());
             // A conflict means that another node has done the same.
             rows.write(vec![row.replace(version, &record)]).await?;
         }

@@ -16,11 +16,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{MessageQueries, MessageRecord, WriteResult};
 use zajil_tasks::boxed;
 
-use super::attempts::RELATIVES;
 use super::copy::{CopiedRow, CopyRows};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, Batches, notify, store};
 
+pub(super) mod automatic;
 mod options;
 mod plan;
 
@@ -35,6 +35,8 @@ pub struct RetryRequest {
     pub end_at: Option<Option<Timestamp>>,
     /// If empty: those of the batch that still exist.
     pub instances: Vec<Arc<Instance>>,
+    /// As in [`Selection`](zajil_model::batch::retry::Selection).
+    pub is_automatic: bool,
 }
 
 impl Batches {
@@ -47,8 +49,19 @@ impl Batches {
         if let Some(interrupted) = &plan.interrupted {
             return Ok(BatchRecord::clone(interrupted));
         }
-        let (ports, source, start_at) = (&self.0.ports, &*plan.source, plan.start_at);
-        let now = ports.clock.now();
+        let record = self.new_retry(plan).await?;
+        if self.store().write(plan.rows_that_create(&record)).await? != WriteResult::Applied {
+            return Err(BatchError::Outdated);
+        }
+        notify::upload_file(&self.0.ports, &record);
+        Ok(record)
+    }
+
+    /// Returns the retry of a plan, and stores nothing.
+    #[boxed]
+    async fn new_retry(&self, plan: &RetryPlan) -> Result<BatchRecord, BatchError> {
+        let (source, start_at) = (&*plan.source, plan.start_at);
+        let now = self.0.ports.clock.now();
         let retry_of = check(plan, now)?;
         let mut rules = source.rules.clone();
         rules.end_at = plan.end_at;
@@ -66,19 +79,11 @@ impl Batches {
             life: Batch::draft(now),
             pause_cause: None,
             retry_of: Some(retry_of),
+            auto_retry: None,
             deleted_groups: DeletedGroups::default(),
             ..source.clone()
         };
         record.set_refused_start(None);
-        let mut relatives = plan.relatives.clone();
-        relatives.add_attempt(plan.attempt(&record));
-        let mut rows = store::new_rows(&record);
-        let list = RELATIVES.row(source.id, ());
-        rows.push(list.replace(plan.version.clone(), &relatives));
-        if self.store().write(rows).await? != WriteResult::Applied {
-            return Err(BatchError::Outdated);
-        }
-        notify::upload_file(ports, &record);
         Ok(record)
     }
 

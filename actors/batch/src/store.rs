@@ -61,7 +61,7 @@ const ACTIVE_LISTS: u64 = 16;
 /// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
 pub(super) const REFUSED_TOGETHER: u64 = 50_000;
 
-/// Unfinished batches, by [`active_list`].
+/// Unfinished batches, and those that plan a retry, by [`active_list`].
 pub const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::plain(
     Table::Meta,
     "unfinished batch",

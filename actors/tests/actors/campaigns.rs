@@ -17,6 +17,7 @@ use crate::support::{Frame, World, per_second};
 
 mod attempts;
 mod auto_pause;
+mod auto_retry;
 mod carry_over;
 mod clock;
 mod daily_limit;

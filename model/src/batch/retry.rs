@@ -22,7 +22,7 @@ pub const MAX_RETRIES: usize = 20;
 
 /// How often a row is sent again that failed by the channel's limit for its person. The channel
 /// blocks the person for longer after repeated attempts.
-const MAX_LIMITED_GENERATION: u8 = 2;
+pub(super) const MAX_LIMITED_GENERATION: u8 = 2;
 
 /// Due time of a row that need not wait. No clock that is set back can delay it.
 pub const AT_ONCE: Timestamp = Timestamp::from_micros(0);
@@ -79,6 +79,10 @@ pub struct Selection {
     pub ended_by: Timestamp,
     /// 1 for the retry of a batch that is no retry itself.
     pub generation: u8,
+    /// An [automatic retry](super::auto_retry) takes only the rows that had to wait, and moves none
+    /// to another instance. Stored from format 7 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_automatic: bool,
 }
 
 impl Selection {
@@ -104,7 +108,7 @@ impl Selection {
     ) -> Option<Timestamp> {
         let ended_at = state.ended_at?;
         let names = |ending| self.endings.contains(&ending);
-        let is_default = self.endings.is_empty();
+        let is_default = self.endings.is_empty() && !self.is_automatic;
         Some(match (state.status, state.failure) {
             (Status::Unknown, _) if self.takes_unknown() => AT_ONCE,
             _ if state.doubtful => return None,
@@ -113,7 +117,10 @@ impl Selection {
             (Status::Failed, Some(failure)) => {
                 let is_named =
                     names(Ending::Reason(failure.reason)) || names(Ending::Code(failure.code));
-                match resend(failure) {
+                let resend = resend(failure);
+                let is_named =
+                    is_named || (self.is_automatic && matches!(resend, Resend::After(_)));
+                match resend {
                     _ if !is_default && !is_named => return None,
                     Resend::OnRequest if is_named => AT_ONCE,
                     Resend::Yes => AT_ONCE,

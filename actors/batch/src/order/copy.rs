@@ -80,7 +80,12 @@ impl Batches {
         if order.source == Source::Retry {
             let source = record.retry_of.ok_or(BatchError::NotFound)?.batch;
             let plan = self.plan_retry((record.account, source), RetryRequest::default());
-            self.copy_retry(&plan.await?, record).await?;
+            let plan = plan.await?;
+            // A database may show an automatic retry before the list that says which rows it takes.
+            if plan.interrupted.is_none() && order.start != Start::Separate {
+                return Err(BatchError::Outdated);
+            }
+            self.copy_retry(&plan, record).await?;
             return Ok(UploadReport::default());
         }
         Box::pin(self.link_by_exclusion(record)).await?;

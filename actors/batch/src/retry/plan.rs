@@ -9,13 +9,14 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
-use zajil_storage::MessageRecord;
+use zajil_storage::{MessageRecord, RowWrite};
 use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after, too_old};
+use crate::attempts::RELATIVES;
 use crate::declined::DeclinedPeople;
 use crate::record::Sender;
-use crate::{BatchError, BatchRecord, Batches, Campaign};
+use crate::{BatchError, BatchRecord, Batches, Campaign, store};
 
 /// What a retry would take.
 #[derive(Clone, Debug)]
@@ -101,6 +102,7 @@ impl Batches {
                 generation: source
                     .retry_of
                     .map_or(1, |retry| retry.generation.saturating_add(1)),
+                is_automatic: request.is_automatic,
             },
             end_at: request.end_at.unwrap_or(source.rules.end_at),
             source,
@@ -281,11 +283,24 @@ impl RetryPlan {
         }
     }
 
+    /// Returns the writes that create the retry, unless the source has got another attempt meanwhile.
+    pub(super) fn rows_that_create(&self, retry: &BatchRecord) -> Vec<RowWrite> {
+        let mut relatives = self.relatives.clone();
+        relatives.add_attempt(self.attempt(retry));
+        let mut rows = store::new_rows(retry);
+        let list = RELATIVES.row(self.source.id, ());
+        rows.push(list.replace(self.version.clone(), &relatives));
+        rows
+    }
+
     /// A row keeps its instance if it can. It always keeps its channel, which has checked it.
     pub(super) fn sender_of(&self, record: &MessageRecord) -> Option<InstanceId> {
         let is_own = |sender: &&Sender| sender.instance == record.chunk.instance;
         if let Some(own) = self.senders.iter().find(is_own) {
             return Some(own.instance);
+        }
+        if self.selection.is_automatic {
+            return None;
         }
         let channel = self.source.senders.iter().find(is_own)?.transport;
         let others = self

@@ -263,6 +263,7 @@ async fn tables_of_0_4_are_converted() {
         endings: vec![Ending::Cancelled],
         ended_by: world.engine.clock().now(),
         generation: 1,
+        is_automatic: false,
     };
     let listed = [RetryOf04 {
         batch: retry,

@@ -28,6 +28,9 @@ use super::phone;
 /// Code of the failure after which a person must not get the message again for a day.
 pub(crate) const PERSON_LIMITED: u32 = 49;
 
+/// Meta's own codes for such failures.
+pub(crate) const DECLINED: [u32; 2] = [131_049, 131_066];
+
 /// Code of a refusal because of too many requests.
 pub(crate) const CALL_LIMIT: u32 = 80_008;
 
@@ -302,7 +305,7 @@ impl TransportFactory for WhatsApp {
 
     fn advice(&self, failure: Failure) -> Advice {
         let mut advice = Advice::of(failure.reason);
-        if failure.code == PERSON_LIMITED {
+        if failure.code == PERSON_LIMITED || DECLINED.contains(&failure.code) {
             advice.resend = Resend::After(DAY);
         }
         if failure.code == CALL_LIMIT {

@@ -1,0 +1,248 @@
+//! A batch retries its declined rows by itself, a day after it has finished.
+
+use std::time::Duration;
+
+use zajil_actors::batch::NewBatch;
+use zajil_actors::engine::dispatch::GetStoredFormat;
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::id::BatchId;
+use zajil_model::lifecycle::Status;
+use zajil_model::problem::{self, code};
+use zajil_model::refusal::Reason;
+use zajil_storage::transfer::restore_marks;
+
+use super::{like_meta, seconds};
+use crate::support::batches::new_batch;
+use crate::support::people::{nth_person, report, written};
+use crate::support::test_cluster::{CallFault, TestCluster};
+use crate::support::whatsapp::DECLINED;
+use crate::support::{World, fast_forward, per_second};
+
+const HOUR: u64 = 3_600;
+const DAY: u64 = 24 * HOUR;
+
+impl World {
+    fn retrying_batch(&self) -> NewBatch {
+        let mut new = self.offer_batch();
+        new.rules.retry_declined = true;
+        new
+    }
+
+    /// Declines the message at this position among all messages, with either code.
+    async fn decline(&self, position: usize) {
+        self.fail(position, Reason::NotAllowed, DECLINED[position % 2])
+            .await;
+    }
+
+    /// Returns the numbers of the people who got a message after the first `count` messages.
+    fn people_after(&self, count: usize) -> Vec<u64> {
+        let frames = self.whatsapp.frames().split_off(count);
+        Vec::from_iter(frames.iter().map(|frame| frame.recipient.digits() % 1_000))
+    }
+
+    async fn retry_obstacle(&self, id: BatchId) -> Option<String> {
+        let record = self.batch(id).await.record;
+        let obstacle = record.auto_retry.as_ref()?.obstacle()?;
+        Some(obstacle.code().to_owned())
+    }
+
+    async fn stop_for(&self, downtime: u64) {
+        self.engine.drain(Duration::from_secs(10)).await;
+        fast_forward(downtime).await;
+    }
+}
+
+/// Returns a finished batch of four rows, whose first row was declined.
+async fn planning_a_retry() -> (World, BatchId) {
+    let world = like_meta().await;
+    let id = world.start_batch(world.retrying_batch(), 4).await;
+    seconds(3).await;
+    world.decline(0).await;
+    (world, id)
+}
+
+#[tokio::test(start_paused = true)]
+async fn declined_rows_leave_once_after_a_day_except_after_stop() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.retrying_batch(), 200).await;
+    // A fifth is declined: half of it before the batch finishes, and half after that.
+    for (from, wait) in [(0, 2), (100, 4)] {
+        seconds(wait).await;
+        for row in (from..from + 100).step_by(5) {
+            world.decline(row).await;
+        }
+    }
+    world.fail(1, Reason::Dropped, 35).await;
+    fast_forward(DAY - 60).await;
+    let stop = written(&nth_person(5), "STOP", world.clock.now());
+    report(&world.engine, &world.instance, [stop])
+        .await
+        .unwrap();
+    assert_eq!(world.batch(id).await.retries, []);
+
+    seconds(90).await;
+
+    let expected = Vec::from_iter((0..200_u64).step_by(5).filter(|person| *person != 5));
+    assert_eq!(world.people_after(200), expected);
+    let first = world.batch(id).await;
+    assert_eq!((first.retries.len(), &first.record.auto_retry), (1, &None));
+    let campaign = world.engine.batches().retried(&first.record).await.unwrap();
+    assert_eq!(campaign.retries[0].life.state, BatchState::Finished);
+    assert_eq!(campaign.merged.unwrap().all[Status::Failed as usize], 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn declined_row_gets_two_automatic_retries() {
+    let (world, mut id) = planning_a_retry().await;
+
+    for position in [4, 5] {
+        fast_forward(DAY + 60).await;
+        world.decline(position).await;
+        id = world.batch(id).await.retries[0];
+    }
+
+    assert_eq!(world.people_after(4), [0, 0]);
+    let last = world.batch(id).await.record;
+    assert_eq!(
+        (last.life.state, &last.auto_retry),
+        (BatchState::Finished, &None)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn much_later_decline_gets_a_retry_of_its_own() {
+    let (world, id) = planning_a_retry().await;
+    fast_forward(2 * HOUR).await;
+    world.decline(1).await;
+
+    fast_forward(DAY - HOUR + 300).await;
+    assert_eq!(world.people_after(4), [0]);
+    fast_forward(HOUR).await;
+
+    assert_eq!(world.people_after(4), [0, 1]);
+    assert_eq!(world.batch(id).await.record.auto_retry, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn planned_retry_survives_restarts_and_is_made_once() {
+    let (mut world, id) = planning_a_retry().await;
+
+    for downtime in [DAY, 1] {
+        world.stop_for(downtime).await;
+        world.crash_and_restart().await;
+        seconds(60).await;
+        assert_eq!(world.people_after(4), [0]);
+    }
+
+    assert_eq!(world.batch(id).await.retries.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_retried_after_a_cancel() {
+    let (world, finished) = planning_a_retry().await;
+    let running = world.start_batch(world.retrying_batch(), 500).await;
+    seconds(1).await;
+    world.decline(4).await;
+
+    // A client may repeat its cancel.
+    for id in [running, finished, finished] {
+        world.command(id, BatchCommand::Cancel).await;
+    }
+    fast_forward(DAY + 120).await;
+
+    assert_eq!(world.batch(running).await.retries, []);
+    let view = world.batch(finished).await;
+    assert_eq!(
+        (view.record.life.state, view.retries.len()),
+        (BatchState::Finished, 0)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn rows_of_a_retry_by_hand_are_not_taken_again() {
+    let (world, id) = planning_a_retry().await;
+    let start_at = Some(world.clock.now() + Duration::from_secs(DAY + 60));
+    let plan = world.plan(id, &[], start_at).await.unwrap();
+    let by_hand = world.engine.batches().retry(&plan).await.unwrap().record.id;
+
+    fast_forward(DAY + 900).await;
+
+    assert_eq!(world.people_after(4), [0]);
+    let view = world.batch(id).await;
+    assert_eq!(view.retries, [by_hand]);
+    assert_eq!(view.record.auto_retry, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn planned_retry_names_the_draft_that_it_waits_for() {
+    let (world, id) = planning_a_retry().await;
+    world.fail(1, Reason::Dropped, 35).await;
+    let draft = world.retry(id, &[]).await.unwrap().record.id;
+    fast_forward(DAY + 60).await;
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::RETRY_EXISTS));
+
+    world.command(draft, BatchCommand::Cancel).await;
+    fast_forward(600).await;
+
+    assert_eq!(world.people_after(4), [0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rows_of_a_deleted_number_get_no_other_sender() {
+    let world = like_meta().await;
+    let mut new = world.retrying_batch();
+    new.instances.push(world.add_instance("other").await);
+    let id = world.start_batch(new, 40).await;
+    seconds(4).await;
+    for (position, frame) in world.whatsapp.frames().into_iter().enumerate() {
+        let message = world.store.message(frame.id).await.unwrap().unwrap();
+        if message.chunk.instance == world.instance.id {
+            world.decline(position).await;
+        }
+    }
+
+    let instances = world.engine.instances();
+    let deleted = instances.delete_instance(world.account, world.instance.id);
+    deleted.await.unwrap();
+    fast_forward(DAY + 120).await;
+
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::RETRY_NEEDS_INSTANCE));
+    assert_eq!(world.whatsapp.frames().len(), 40);
+}
+
+#[tokio::test(start_paused = true)]
+async fn restore_gives_up_a_retry_that_may_have_left() {
+    let (mut world, id) = planning_a_retry().await;
+    world.stop_for(DAY + 60).await;
+    let marks = restore_marks(world.clock.now());
+    world.store.write(marks).await.unwrap();
+    world.crash_and_restart().await;
+    seconds(70).await;
+
+    let (restore, record) = (world.engine.restore(), world.batch(id).await.record);
+    restore.release(false).await.unwrap();
+    restore.confirm(&record, false).await.unwrap();
+    fast_forward(600).await;
+
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_RESTORED));
+    assert_eq!(world.batch(id).await.retries, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn automatic_retry_is_refused_beside_an_older_node() {
+    let cluster = TestCluster::new(2).await;
+    cluster.set_fault::<GetStoredFormat>(2, CallFault::PreviousFormat);
+    let account = cluster.account().await;
+    let mut new = new_batch(&[cluster.instance(account, "shop", per_second(1.0)).await]);
+    new.rules.retry_declined = true;
+
+    let refused = cluster.engine(1).batches().create(account, new).await;
+
+    assert_eq!(
+        refused.err(),
+        Some(problem::auto_retry_awaits_upgrade().into())
+    );
+}

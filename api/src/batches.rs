@@ -7,7 +7,7 @@ use zajil_contract::batches::{
     SealBatch,
 };
 use zajil_contract::page::Paged;
-use zajil_model::batch::BatchCommand;
+use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
 
 use crate::auth::Caller;
@@ -160,6 +160,9 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
         // A scheduled batch starts without a request, and rows can follow a start.
         if command == BatchCommand::Seal {
             call.warn(clocks::of_batch(call, &view).await);
+        }
+        if command == BatchCommand::Cancel && view.record.life.state == BatchState::Finished {
+            call.set_message("Planned retry cancelled");
         }
         call.confirmed_by(&barrier);
 

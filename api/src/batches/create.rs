@@ -21,6 +21,7 @@ use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use super::retry::warning_of_rule;
 use super::sources::{find_audience, require_contacts};
 use super::start::warnings_of_audience;
 use super::translations::GivenTranslations;
@@ -202,6 +203,7 @@ pub(super) async fn complete_batch(
     let rules = BatchRules {
         max_people: body.max_people.map(|max| max.0),
         audience_mode: body.audience_mode.unwrap_or_default(),
+        retry_declined: body.retry_declined == Some(true),
         ..rules.applied_to(base, &mut report)
     };
     let of_template = text.as_ref().filter(|text| text.channel_template.is_some());
@@ -214,6 +216,7 @@ pub(super) async fn complete_batch(
     }
     let mut warnings = report.into_warnings()?;
     warnings.extend(caller.requester.check_start(body.start_at, caller.now())?);
+    warnings.extend(warning_of_rule(&rules, body.start_at, caller.now()));
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
         exclude = find_audience(caller, named, "exclude.", &mut warnings).await?;

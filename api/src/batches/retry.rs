@@ -6,8 +6,11 @@ use zajil_contract::batches::{
 };
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::ValidationReport;
+use zajil_model::batch::BatchRules;
+use zajil_model::batch::auto_retry::AutoRetry;
 use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
+use zajil_model::time::Timestamp;
 
 use super::create::find_senders;
 use super::view::show_batch_detail;
@@ -72,6 +75,17 @@ pub(super) async fn options(api: &ApiState, view: &BatchView) -> (Vec<RetryOptio
     (shown.collect(), unknown.map_or(0, |option| option.rows))
 }
 
+/// Warns that a batch which retries by itself may cost more, or else that its end time comes first.
+pub(super) fn warning_of_rule(
+    rules: &BatchRules,
+    start_at: Option<Timestamp>,
+    now: Timestamp,
+) -> Option<Problem> {
+    let earliest_finish = start_at.map_or(now, |at| at.max(now));
+    let plan = AutoRetry::after_finish(rules, None, earliest_finish)?;
+    Some(plan.obstacle().unwrap_or_else(problem::auto_retry_costs))
+}
+
 /// Finds the rows of the batch `source` that a retry would send.
 async fn plan(
     caller: &Caller,
@@ -84,6 +98,7 @@ async fn plan(
         endings: body.reasons.unwrap_or_default().0,
         start_at: body.start_at,
         end_at: body.end_at,
+        is_automatic: false,
     };
     report.into_warnings()?;
     let batch = (caller.account, find_record(caller, source).await?.id);

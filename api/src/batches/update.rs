@@ -3,6 +3,7 @@
 use zajil_actors::batch::{BatchSettings, BatchUpdate};
 use zajil_contract::batches::{BatchDetail, RuleFields, UpdateBatch};
 
+use super::retry::warning_of_rule;
 use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
 use super::{clocks, find_record, warnings};
@@ -37,12 +38,19 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
     if let Some(mode) = body.audience_mode {
         settings.rules.audience_mode = mode;
     }
+    if let Some(is_wanted) = body.retry_declined {
+        settings.rules.retry_declined = is_wanted;
+    }
+    let (before, after) = (&record.rules, &settings.rules);
+    let is_new = (after.retry_declined, after.end_at) != (before.retry_declined, before.end_at);
+    let about_retry = warning_of_rule(after, settings.start_at, call.now()).filter(|_| is_new);
     let BatchUpdate { view, barrier } = call
         .batches()
         .change(&record, settings)
         .await
         .map_err(|error| call.doubting(error))?;
     call.warn(starts_at_once);
+    call.warn(about_retry);
     call.warn(warnings::late(&view, call.now()));
     call.warn(warnings::used_daily_limit(call, &view.record, None).await);
     call.warn(clocks::of_batch(call, &view).await);

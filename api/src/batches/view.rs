@@ -3,8 +3,8 @@
 use zajil_actors::batch::{BatchRecord, BatchView, PartWait, ZoneRows};
 use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{
-    AudienceCheck, AutoPauseRules, BatchCopy, BatchDetail, BatchSummary, Exclusion, SendingHours,
-    TimeZoneRows,
+    AudienceCheck, AutoPauseRules, BatchCopy, BatchDetail, BatchSummary, Exclusion, PlannedRetry,
+    SendingHours, TimeZoneRows,
 };
 use zajil_contract::causes::Cause;
 use zajil_contract::instances::{InstanceName, Rate};
@@ -68,6 +68,13 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         unconfirmed_cause: unconfirmed.as_ref().map(Cause::from),
         retry_of: record.retry_of.map(|retry| retry.batch.get()),
         not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
+        retry_declined: record.rules.retry_declined,
+        planned_retry: record.auto_retry.as_ref().map(|plan| {
+            Box::new(PlannedRetry {
+                at: optional_time(record.retry_planned_at()),
+                obstacle: plan.obstacle().as_ref().map(Cause::from),
+            })
+        }),
     }
 }
 

@@ -10,6 +10,7 @@ mod audience_limits;
 mod audience_waits;
 mod audiences;
 mod audit;
+mod auto_retry;
 mod batch_replacements;
 mod batch_rules;
 mod batches;

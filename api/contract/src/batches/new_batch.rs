@@ -102,6 +102,9 @@ request_body! {
         end_at: Option<Timestamp>,
         /// Highest rate of all its instances together.
         rate: Setting<RateFields>,
+        /// Whether Zajil retries the rows that Meta declines with 131049 or 131066, 24 hours after
+        /// the batch has finished and at most twice. This may cost more. Default: false.
+        retry_declined: Option<bool>,
         /// Whether rules that are left out come from the account. Default: true.
         account_rules: Option<bool>,
         /// People whose rows are skipped, in all lists and audiences of the batch. Groups need the

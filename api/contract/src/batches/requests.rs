@@ -123,6 +123,8 @@ request_body! {
         max_people: Option<Option<MaxPeople>>,
         /// `checked`, `growing` or `fixed`, as in `POST /batches`.
         audience_mode: Option<AudienceMode>,
+        /// As in `POST /batches`. Once the batch has finished, cancel it to stop its planned retry.
+        retry_declined: Option<bool>,
     }
 }
 

@@ -115,6 +115,12 @@ pub struct BatchSummary {
     pub retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.
     pub not_before: Option<ApiTime>,
+    /// Whether it retries the rows that Meta declines by itself.
+    #[serde(default)]
+    pub retry_declined: bool,
+    /// With `retry_declined`: set from the end of the batch until the retry is created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub planned_retry: Option<Box<PlannedRetry>>,
     /// The groups and batches that it has taken as audiences.
     pub audience: Option<Exclusion>,
     /// `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
@@ -140,6 +146,16 @@ pub struct BatchSummary {
     /// Set while Zajil copies its rows, and if that has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy: Option<BatchCopy>,
+}
+
+/// The automatic retry of a finished batch. To cancel it, cancel that batch.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PlannedRetry {
+    /// When Zajil creates and starts the retry, if Meta has declined any rows. `null` if the retry
+    /// is not made.
+    pub at: Option<ApiTime>,
+    /// Why the retry is late, or is not made.
+    pub obstacle: Option<Cause>,
 }
 
 /// The copy of an audience, of a stored list or of the rows of a retry. `rows_received` shows its

@@ -134,6 +134,7 @@ routes! {
     /// Cancels a batch.
     ///
     /// It cannot be started again. After a 200 response, no further messages of the batch are sent.
+    /// A finished batch with a `planned_retry` stays finished, and only that retry is cancelled.
     CancelBatch {
         cancel_batch: POST "/batches/{id}/cancel",
         access: KeyOrUser(Grant::SEND, Sender),

@@ -146,7 +146,7 @@ pub enum BatchAction {
         #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
-    /// Cancel all waiting messages of a campaign.
+    /// Cancel all waiting messages of a campaign, or its planned retry.
     #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
         /// Name or id of the campaign.

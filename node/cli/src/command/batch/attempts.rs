@@ -94,7 +94,7 @@ pub(super) async fn control(
     let mut ids = match control {
         Control::Pause => campaign.in_state(&[BatchState::Running]),
         Control::Resume => campaign.in_state(&[BatchState::Paused]),
-        Control::Cancel => campaign.open(),
+        Control::Cancel => [campaign.open(), campaign.planning_retry()].concat(),
     };
     let change = async |id: u64| {
         let batch = match control {
@@ -106,10 +106,10 @@ pub(super) async fn control(
     };
     let last = ids.pop().map_or_else(|| campaign.current(), Ok)?;
     for id in ids {
-        eprintln!(
-            "retry {id} is {}",
-            shown(&change(id).await?.data.batch.state)
-        );
+        match change(id).await?.data.batch.state {
+            BatchState::Finished => eprintln!("the planned retry of campaign {id} is cancelled"),
+            state => eprintln!("retry {id} is {}", shown(&state)),
+        }
     }
     output::print_reply(&change(last).await?, json, screen::text)?;
     for id in campaign.in_state(&[BatchState::Draft]) {

@@ -66,6 +66,9 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     }),
     ("rate", |detail| rate::describe(detail.batch.rate.as_ref())),
     ("auto pause", |detail| shown(&detail.batch.auto_pause)),
+    ("retry declined", |detail| {
+        shown(&detail.batch.retry_declined.then_some(true))
+    }),
     ("not confirmed", |detail| shown(&detail.missing)),
 ];
 

@@ -136,6 +136,10 @@ pub struct SendArgs {
     /// Rules.
     #[command(flatten)]
     pub rules: RuleOptions,
+    /// Retry the marketing messages that Meta declines (131049 and 131066), 24 hours after the
+    /// campaign has finished and at most twice. This may cost more.
+    #[arg(long, conflicts_with = "resume")]
+    pub retry_declined: bool,
     /// Do not apply the account's default rules for campaigns, such as its sending hours.
     #[arg(long)]
     pub no_account_rules: bool,
@@ -387,6 +391,9 @@ pub(super) fn request(
         })
         .given(args.audience.audience_mode.as_ref(), |body, mode| {
             body.audience_mode(mode)
+        })
+        .given(args.retry_declined.then_some(true), |body, retries| {
+            body.retry_declined(retries)
         })
         .given(rules.sending_hours(), |body, hours| {
             body.sending_hours(hours)

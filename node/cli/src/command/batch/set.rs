@@ -82,6 +82,14 @@ pub struct SetArgs {
     /// New rules.
     #[command(flatten)]
     pub rules: RuleOptions,
+    /// Retry the marketing messages that Meta declines (131049 and 131066), 24 hours after the
+    /// campaign has finished and at most twice. This may cost more.
+    #[arg(long)]
+    pub retry_declined: bool,
+    /// Do not retry declined messages automatically. If the campaign has finished, use
+    /// `zajil campaign cancel` instead.
+    #[arg(long, conflicts_with = "retry_declined")]
+    pub no_retry_declined: bool,
 }
 
 pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> Result<()> {
@@ -125,7 +133,9 @@ pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> R
 
 fn change(args: &SetArgs) -> Fields<BatchChange> {
     let (rules, times, audience) = (&args.rules, &args.times, &args.audience);
+    let retries = (args.retry_declined || args.no_retry_declined).then_some(args.retry_declined);
     BatchChange::fields()
+        .given(retries, |body, retries| body.retry_declined(retries))
         .given(rules.sending_hours(), |body, hours| {
             body.sending_hours(hours)
         })

@@ -67,6 +67,16 @@ impl Campaign {
         self.in_state(&[BatchState::Draft, BatchState::Running, BatchState::Paused])
     }
 
+    /// Returns the finished attempts that are going to retry by themselves.
+    pub(crate) fn planning_retry(&self) -> Vec<u64> {
+        let plans = |batch: &&BatchSummary| {
+            let planned = batch.planned_retry.as_ref();
+            planned.is_some_and(|retry| retry.at.is_some())
+        };
+        let found = self.attempts.iter().filter(plans);
+        found.map(|batch| batch.id).collect()
+    }
+
     /// Returns the attempt that has not ended, or else the newest one.
     pub(crate) fn current(&self) -> Result<u64> {
         match &self.open()[..] {

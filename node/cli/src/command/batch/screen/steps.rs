@@ -28,6 +28,7 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
         copy(detail),
         start(detail),
         later(detail),
+        planned_retry(detail),
         note.or_else(|| attempts(detail)),
     ];
     let retries = detail
@@ -138,6 +139,22 @@ fn later(detail: &BatchDetail) -> Option<String> {
              zajil campaign show {id}\n"
         )
     })
+}
+
+fn planned_retry(detail: &BatchDetail) -> Option<String> {
+    let (retry, id) = (detail.batch.planned_retry.as_ref()?, detail.batch.id);
+    let why = retry.obstacle.as_ref().map(|why| shown(&why.message));
+    let plan = match (retry.at, why) {
+        (None, why) => return Some(format!("No automatic retry: {}\n", why.unwrap_or_default())),
+        (Some(_), Some(why)) => format!("The automatic retry waits: {why}"),
+        (Some(at), None) => format!(
+            "If Meta has declined any rows, Zajil retries them at {}.",
+            shown_time(at)
+        ),
+    };
+    Some(format!(
+        "{plan}\nTo cancel the automatic retry: zajil campaign cancel {id}\n"
+    ))
 }
 
 fn attempts(detail: &BatchDetail) -> Option<String> {

@@ -187,7 +187,8 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
         .end_at(visit.entered_time("end_at"))
         .sending_hours(rules::entered_hours(&visit.form))
         .rate(rules::entered_rate(&visit.form))
-        .auto_pause(rules::entered_pause(&visit.form));
+        .auto_pause(rules::entered_pause(&visit.form))
+        .retry_declined(visit.form.has("retry_declined"));
     update(visit, change).await
 }
 
@@ -200,7 +201,7 @@ pub(crate) async fn test(visit: &Visit) -> Outcome {
 /// Describes what the form "Edit name and schedule" can change, to notice a change by somebody else.
 fn changeable_settings(batch: &BatchSummary) -> String {
     let rules = (&batch.sending_hours, &batch.rate, &batch.auto_pause);
-    serde_json::json!([batch.name, batch.end_at, rules]).to_string()
+    serde_json::json!([batch.name, batch.end_at, rules, batch.retry_declined]).to_string()
 }
 
 /// A code of the list `campaign`.

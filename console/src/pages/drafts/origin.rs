@@ -21,7 +21,7 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
     let account = api.get(GetAccount::call()).await?;
     let mut message = taken(link, &["instance", "template"]);
     let mut people = taken(link, &["group_ids", "batch_id", "outcome", "button"]);
-    let mut rules = schedule::copied(&Rules::of_account(&account));
+    let mut rules = schedule::copied(&Rules::of_account(&account), false);
     for (name, usual) in [
         ("country", &account.country),
         ("list_language", &account.list_language),
@@ -35,7 +35,7 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
         let batch = found.batch.batch;
         let content = api.get(GetBatchContent::call(batch.id)).await?;
         copy_message(&content, &mut message, &mut people);
-        rules = schedule::copied(&Rules::of_batch(&batch));
+        rules = schedule::copied(&Rules::of_batch(&batch), batch.retry_declined);
         if is_follow_up {
             let name = visit.translate("Follow-up: {}").replace("{}", &batch.name);
             message.set("name", name);

@@ -21,6 +21,7 @@ pub(super) struct Schedule {
     auto_pause: Option<AutoPauseRules>,
     pub(super) start_at: Option<ApiTime>,
     pub(super) end_at: Option<ApiTime>,
+    pub(super) retry_declined: bool,
     entered: Entered,
 }
 
@@ -31,6 +32,8 @@ struct Entered {
     auto_pause: Value,
     start_at: Value,
     end_at: Value,
+    #[serde(default)]
+    retry_declined: bool,
 }
 
 pub(super) fn entered(visit: &Visit) -> (String, String) {
@@ -40,18 +43,23 @@ pub(super) fn entered(visit: &Visit) -> (String, String) {
         auto_pause: json!(rules::entered_pause(&visit.form)),
         start_at: json!(visit.entered_time("start_at")),
         end_at: json!(visit.entered_time("end_at")),
+        retry_declined: visit.form.has("retry_declined"),
     })
 }
 
 /// Has no times, because those of an earlier campaign have passed.
-pub(super) fn copied(rules: &Rules<'_>) -> (String, String) {
-    entry(&Entered::of(rules))
+pub(super) fn copied(rules: &Rules<'_>, retry_declined: bool) -> (String, String) {
+    entry(&Entered {
+        retry_declined,
+        ..Entered::of(rules)
+    })
 }
 
 pub(super) fn of_batch(batch: &BatchSummary) -> (String, String) {
     entry(&Entered {
         start_at: json!(batch.start_at),
         end_at: json!(batch.end_at),
+        retry_declined: batch.retry_declined,
         ..Entered::of(&Rules::of_batch(batch))
     })
 }
@@ -77,6 +85,7 @@ impl Schedule {
             auto_pause: valid(&entered.auto_pause),
             start_at: valid(&entered.start_at),
             end_at: valid(&entered.end_at),
+            retry_declined: entered.retry_declined,
             entered,
         }
     }
@@ -97,6 +106,7 @@ impl Schedule {
             .auto_pause(&self.entered.auto_pause)
             .start_at(&self.entered.start_at)
             .end_at(&self.entered.end_at)
+            .retry_declined(self.retry_declined)
     }
 }
 

@@ -375,6 +375,25 @@ async fn retry_takes_only_the_chosen_failures() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn automatic_retry_is_chosen_shown_and_cancelled() -> Result<()> {
+    let shop = Shop::open().await?;
+    let id = shop.draft().await;
+    let (batch, campaign) = (format!("/batches/{id}"), format!("/campaigns/{id}"));
+    shop.save(&format!("{campaign}/change"), "name=Eid&retry_declined=on")
+        .await;
+    shop.save(&format!("{campaign}/start"), "").await;
+    shop.await_value(&batch, "/state", json!("finished")).await;
+    assert_has(&shop.page(&campaign).await, "Cancel automatic retry");
+
+    shop.save(&format!("{campaign}/cancel"), "").await;
+
+    let page = shop.page(&campaign).await;
+    assert_has(&page, "The automatic retry was cancelled.");
+    assert!(!page.contains("Cancel automatic retry"));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn running_campaign_gets_hours_and_cancelled_rows_return() -> Result<()> {
     let shop = Shop::open().await?;
     shop.save(&format!("/numbers/{}/pause", shop.number), "")

@@ -163,7 +163,7 @@ groups:
         for: 3m
         labels: { severity: page }
         annotations:
-          summary: "Meta is rejecting every message from {{ $value }} of your WhatsApp numbers (reason: {{ $labels.reason }})."
+          summary: "Meta is rejecting all messages or all templates from {{ $value }} of your WhatsApp numbers (reason: {{ $labels.reason }})."
           description: The messages stay in the queue until somebody fixes the cause. Run `zajil status` to find the numbers, and `zajil number show NAME` to see what to do.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingblocked"
 

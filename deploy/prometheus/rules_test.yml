@@ -353,7 +353,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, reason: invalid_token }
             exp_annotations:
-              summary: "Meta is rejecting every message from 2 of your WhatsApp numbers (reason: invalid_token)."
+              summary: "Meta is rejecting all messages or all templates from 2 of your WhatsApp numbers (reason: invalid_token)."
               description: The messages stay in the queue until somebody fixes the cause. Run `zajil status` to find the numbers, and `zajil number show NAME` to see what to do.
               runbook_url: docs/ALERTS.md#zajilsendingblocked
 

@@ -160,6 +160,12 @@ impl Hold {
         matches!(reason, Reason::Restricted | Reason::PaymentRequired) && !self.is_announced()
     }
 
+    /// Whether somebody has to pay, or to repair the setup of the number. No other hold replaces
+    /// such a hold, and the end of a restriction says nothing about it.
+    pub fn awaits_repair(&self) -> bool {
+        self.awaits_evidence() && !self.is_restriction()
+    }
+
     /// Whether the health of the number or a trial can end the hold.
     pub fn is_reviewed(&self) -> bool {
         self.is_restriction() || self.awaits_evidence()
@@ -195,8 +201,16 @@ impl Hold {
         }
     }
 
+    /// Whether the hold has this scope, and this name and language of a template.
+    pub fn is_of(&self, scope: HoldScope, template: Option<(&str, &str)>) -> bool {
+        let held = self.template.as_ref();
+        self.scope == scope && held.map(|(name, language)| (&**name, &**language)) == template
+    }
+
+    /// Whether one of the two holds would replace the other.
     fn is_same(&self, other: &Self) -> bool {
         (self.scope, &self.template) == (other.scope, &other.template)
+            && self.awaits_repair() == other.awaits_repair()
     }
 }
 
@@ -211,7 +225,7 @@ impl From<Vec<Hold>> for Holds {
 }
 
 impl Holds {
-    /// Adds a hold, or replaces the one with the same scope.
+    /// Adds a hold, or replaces the one of the same scope and kind.
     pub fn add(&mut self, hold: Hold, now: Timestamp) {
         self.0.retain(|other| !other.is_same(&hold));
         self.push(hold, now);
@@ -227,16 +241,9 @@ impl Holds {
         self.0.push(hold);
     }
 
-    /// Lifts the hold of a scope, or of a single template, and returns it.
-    pub fn lift(&mut self, scope: HoldScope, template: Option<(&str, &str)>) -> Option<Hold> {
-        let lifted = self.0.extract_if(.., |hold| {
-            let named = hold
-                .template
-                .as_ref()
-                .map(|(name, language)| (&**name, &**language));
-            hold.scope == scope && named == template
-        });
-        lifted.last()
+    /// Lifts some of the holds, and returns them.
+    pub fn lift(&mut self, is_lifted: impl Fn(&Hold) -> bool) -> Vec<Hold> {
+        self.0.extract_if(.., |hold| is_lifted(hold)).collect()
     }
 
     /// Whether a hold follows from the same failures as one of these: it has their code, and their
@@ -255,9 +262,7 @@ impl Holds {
     /// Lifts the hold that Zajil itself set when the limit for first contacts was reached. Returns
     /// whether there was one. A hold that follows from a restriction by the channel remains.
     pub fn lift_own_limit(&mut self) -> bool {
-        let before = self.0.len();
-        self.0.retain(|hold| !hold.is_own_limit());
-        self.0.len() < before
+        !self.lift(Hold::is_own_limit).is_empty()
     }
 
     /// Returns the hold that affects a message. If there are several, returns the one that ends
@@ -404,16 +409,14 @@ mod tests {
         let later = NOW + Duration::from_secs(60);
         assert!(holds.of(&offer, Purpose::Service, later).is_none());
 
-        assert!(
+        let lifted = ["en", "ar"].map(|language| {
+            let template = Some(("offer", language));
             holds
-                .lift(HoldScope::Template, Some(("offer", "en")))
-                .is_none()
-        );
-        assert!(
-            holds
-                .lift(HoldScope::Template, Some(("offer", "ar")))
-                .is_some()
-        );
+                .lift(|hold| hold.is_of(HoldScope::Template, template))
+                .len()
+        });
+
+        assert_eq!(lifted, [0, 1]);
         assert!(holds.is_empty());
     }
 

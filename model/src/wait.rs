@@ -111,8 +111,10 @@ impl WaitStatus {
             .with_newer(NewerDetail::Repeats)
     }
 
+    /// Nobody knows when a repair is done, so that wait has no time.
     pub fn held(hold: &Hold) -> Self {
-        Self::new(WaitReason::Restricted, Some(hold.until)).with(WaitDetail::Hold(hold.clone()))
+        let until = (!hold.awaits_repair()).then_some(hold.until);
+        Self::new(WaitReason::Restricted, until).with(WaitDetail::Hold(hold.clone()))
     }
 
     #[must_use]

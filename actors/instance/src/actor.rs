@@ -353,8 +353,7 @@ impl InstanceState {
             self.read_part(batch);
         }
         self.schedule.request_read();
-        self.renew_holds();
-        self.me.publish_holds(self.holds.active(self.me.now()));
+        self.resume_holds();
         self.apply_budget();
         self.session.start(&self.me);
     }

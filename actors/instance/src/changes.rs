@@ -5,6 +5,7 @@ use std::sync::Arc;
 use zajil_actors_records::directory::NewInstance;
 use zajil_actors_runtime::rows::run_all;
 use zajil_actors_runtime::{Barrier, EngineError};
+use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::problem::Problem;
@@ -171,7 +172,10 @@ impl Instances {
                             .ensure_supported(&changed.instance)
                             .is_ok()
                     {
-                        instances.review_holds(&changed.instance).await;
+                        let holds = instances.instance_view(&changed.instance).await.holds;
+                        if holds.iter().any(Hold::is_reviewed) {
+                            instances.review_holds(&changed.instance).await;
+                        }
                     }
                     connected
                 }

@@ -80,13 +80,14 @@ pub(super) fn show_batch_wait(
     part: &PartWait,
     advice: impl Fn(Failure) -> Advice,
 ) -> BatchWait {
+    let (name, error) = (&instance.name, part.error.as_ref());
     BatchWait {
-        instance,
         language: part.language.as_deref().map(str::to_owned),
         rows: part.rows,
         daily_limit: part.daily_limit,
-        faults: show_faults(&part.faults, &advice),
-        wait: show_wait(&part.wait, part.pause_cause, part.error.as_ref(), advice),
+        faults: show_faults(&part.faults, name, &advice),
+        wait: show_wait(&part.wait, name, part.pause_cause, error, advice),
+        instance,
     }
 }
 

@@ -6,12 +6,13 @@ use zajil_contract::instances::{
     InstanceDetail, RegisterInstance,
 };
 use zajil_contract::words::CheckState;
-use zajil_model::problem::{Problem, code};
+use zajil_model::problem::code;
 use zajil_transport::{Check, Field, FoundNumber};
 
 use super::body::check_credentials;
 use super::lookup::find;
 use super::show_instance;
+use super::waits::remedy_for;
 use crate::call::Call;
 use crate::error::{Answer, ApiError};
 
@@ -36,7 +37,7 @@ pub(super) async fn discover_numbers(
 pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<InstanceChecks> {
     let instance = find(call, &call.id).await?;
     let checks = call.setups().check(&instance).await?;
-    let holds = Box::pin(super::hold_checks::verify(call, &instance)).await;
+    let holds = Box::pin(super::hold_checks::verify(call, &instance, &checks)).await;
     let checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
         state: Some(state_of(&check)),
@@ -44,7 +45,7 @@ pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<Instanc
         ok: check.ok,
         message: check.finding.to_string(),
         cause: Some(Cause::from(&check.finding)),
-        remedy: check.remedy.as_ref().map(Problem::to_string),
+        remedy: remedy_for(check.remedy.clone(), &instance.name),
         remedy_cause: check.remedy.as_ref().map(Cause::from),
     });
     Ok(InstanceChecks {

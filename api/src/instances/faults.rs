@@ -11,6 +11,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Failure;
 use zajil_transport::Check;
 
+use super::waits::remedy_for;
 use crate::state::ApiState;
 
 /// The line of the channel about callbacks. It knows only when the last one arrived.
@@ -18,11 +19,12 @@ const CALLBACK_CHECK: &str = "last_webhook";
 
 pub(crate) fn show_faults(
     faults: &[Fault],
+    instance: &str,
     advice: impl Fn(Failure) -> Advice,
 ) -> Vec<DeliveryFault> {
     faults
         .iter()
-        .map(|fault| show_fault(fault, &advice))
+        .map(|fault| show_fault(fault, instance, &advice))
         .collect()
 }
 
@@ -49,7 +51,7 @@ pub(super) async fn add_checks(
             // A number may be meant only to send, so this is a warning.
             ok: fault.cause == FaultCause::NoCallbacks,
             finding: problem::began_ago(finding, minutes),
-            remedy: remedy.map(|remedy| remedy.for_instance(&instance.name)),
+            remedy,
         });
     }
     checks.extend(status.repeats_until.map(|until| Check {
@@ -57,7 +59,7 @@ pub(super) async fn add_checks(
         // The wait ends by itself, so this is a warning.
         ok: true,
         finding: problem::repeats_awaited(until.since(api.now()).as_secs().div_ceil(60)),
-        remedy: Some(problem::skip_wait().for_instance(&instance.name)),
+        remedy: Some(problem::skip_wait()),
     }));
     let warnings = api.directory().channel_warnings(instance).await;
     let warnings = warnings.unwrap_or_default();
@@ -73,12 +75,12 @@ pub(super) async fn add_checks(
     checks
 }
 
-fn show_fault(fault: &Fault, advice: impl Fn(Failure) -> Advice) -> DeliveryFault {
+fn show_fault(fault: &Fault, instance: &str, advice: impl Fn(Failure) -> Advice) -> DeliveryFault {
     let (finding, remedy) = explain(fault, advice);
     DeliveryFault {
         cause: fault.cause.into(),
         message: finding.to_string(),
-        remedy: remedy.as_ref().map(Problem::to_string).unwrap_or_default(),
+        remedy: remedy_for(remedy, instance).unwrap_or_default(),
         since: ApiTime(fault.since),
     }
 }

@@ -12,8 +12,12 @@ use zajil_transport::Check;
 
 use crate::state::ApiState;
 
-/// Verifies the holds, and returns a check for each that remains.
-pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Check> {
+/// Verifies the holds, and returns a check for each that remains. `checks` are the channel's.
+pub(super) async fn verify(
+    api: &ApiState,
+    instance: &Arc<Instance>,
+    checks: &[Check],
+) -> Vec<Check> {
     let (instances, now) = (api.instances(), api.now());
     let step = instances.review_holds(instance).await;
     let mut holds = instances.instance_view(instance).await.holds;
@@ -22,20 +26,22 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
     {
         holds = instances.instance_view(instance).await.holds;
     }
+    let health = || checks.iter().filter(|check| &*check.name == "health");
+    let is_healthy = health().next().is_some() && health().all(|check| check.ok);
     let check = |hold: &Hold| {
         let advice = |failure| api.channels().advice(instance.transport, failure);
-        // Unless the health still shows the problem, somebody may just have paid.
-        let may_be_paid =
-            hold.failure.reason == Reason::PaymentRequired && step == Some(NextStep::Trial);
+        let seems_paid = hold.failure.reason == Reason::PaymentRequired
+            && is_healthy
+            && step == Some(NextStep::Trial);
         let is_passing = matches!(hold.failure.reason, Reason::Throttled | Reason::Temporary);
         Check {
             name: "hold".into(),
-            ok: is_passing || hold.scope == HoldScope::Template,
-            finding: finding(hold),
+            ok: is_passing || seems_paid || hold.scope == HoldScope::Template,
+            finding: finding(hold, step.is_some()),
             remedy: if hold.is_restriction() {
                 Some(next_step(step))
-            } else if may_be_paid {
-                Some(problem::hold_on_trial())
+            } else if seems_paid {
+                Some(problem::payment_on_trial())
             } else {
                 super::waits::remedy_of_hold(hold, advice)
             },
@@ -44,7 +50,8 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
     holds.iter().map(check).collect()
 }
 
-fn finding(hold: &Hold) -> Problem {
+/// Without a review, as on a linked phone, every hold ends at its time.
+fn finding(hold: &Hold, is_reviewed: bool) -> Problem {
     let code = (!hold.is_announced()).then(|| format!(", code {}", hold.failure.code));
     let (scope, reason) = (hold.scope.label(), hold.failure.reason.label());
     let reason = format!("{scope}: {reason}{}", code.unwrap_or_default());
@@ -56,7 +63,11 @@ fn finding(hold: &Hold) -> Problem {
         (_, HoldScope::Marketing) => "Marketing messages",
         _ => "All messages",
     };
-    problem::messages_wait(messages, end, reason)
+    if is_reviewed && hold.awaits_evidence() {
+        problem::messages_await_trial(messages, reason)
+    } else {
+        problem::messages_wait(messages, end, reason)
+    }
 }
 
 fn next_step(step: Option<NextStep>) -> Problem {

@@ -13,12 +13,11 @@ use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, PauseCause, SessionState};
 use zajil_model::phone::Phone;
-use zajil_model::problem::Problem;
 use zajil_model::wait::{WaitReason, WaitStatus};
 
 use super::faults::show_faults;
 use super::linked_phone::{remedy, show_ban, show_first_contacts, show_first_sync};
-use super::waits::{cause, show_wait};
+use super::waits::{cause, remedy_for, show_wait};
 use crate::state::ApiState;
 
 fn reason(session: &SessionState) -> Option<CloseReason> {
@@ -128,21 +127,25 @@ pub(super) fn show_instance_detail(
         waiting: waiting.map(|wait| {
             let shown = show_wait(
                 wait,
+                &instance.name,
                 instance.link.pause_cause,
                 wait.hold().and_then(error),
                 advice,
             );
             // The remedy for a linked phone is more exact than the general one.
-            let remedy = remedy(view)
-                .as_ref()
-                .map(Problem::to_string)
-                .or(shown.remedy);
+            let remedy = remedy_for(remedy(view), &instance.name).or(shown.remedy);
             Wait { remedy, ..shown }
         }),
-        marketing_waiting: view
-            .repeats_until
-            .map(|until| show_wait(&WaitStatus::for_repeats(until), None, None, advice)),
-        faults: show_faults(&view.faults, advice),
+        marketing_waiting: view.repeats_until.map(|until| {
+            show_wait(
+                &WaitStatus::for_repeats(until),
+                &instance.name,
+                None,
+                None,
+                advice,
+            )
+        }),
+        faults: show_faults(&view.faults, &instance.name, advice),
         quality: view.quality.rating.clone(),
         messaging_limit: view.quality.messaging_limit.clone(),
         first_contacts: show_first_contacts(view, advice),

@@ -17,6 +17,7 @@ use crate::state::ApiState;
 
 pub(crate) fn show_wait(
     wait: &WaitStatus,
+    instance: &str,
     pause: Option<PauseCause>,
     error: Option<&ChannelError>,
     advice: impl Fn(Failure) -> Advice,
@@ -41,7 +42,7 @@ pub(crate) fn show_wait(
         reason: wait.reason.into(),
         cause: Some(pause.map_or_else(|| cause(wait), |pause| pause.label().into())),
         message: message.to_string(),
-        remedy: remedy.as_ref().map(Problem::to_string),
+        remedy: remedy_for(remedy, instance),
         until: optional_time(wait.next_attempt_at),
         hold: wait
             .hold()
@@ -51,6 +52,11 @@ pub(crate) fn show_wait(
             Some(WaitDetail::Stalled | WaitDetail::DiskFull)
         ),
     }
+}
+
+/// Returns a remedy whose commands name the instance.
+pub(crate) fn remedy_for(remedy: Option<Problem>, instance: &str) -> Option<String> {
+    remedy.map(|remedy| remedy.for_instance(instance).to_string())
 }
 
 /// Returns why a new message cannot leave, and the remedy.
@@ -64,7 +70,8 @@ pub(crate) fn explain_obstacle(
         WaitReason::Paused if !instance.paused => Some(problem::release_sending()),
         _ => remedy(wait, advice),
     };
-    (sentence(wait), remedy.unwrap_or_else(problem::raise_limit))
+    let remedy = remedy.unwrap_or_else(problem::raise_limit);
+    (sentence(wait), remedy.for_instance(&instance.name))
 }
 
 /// Warns of each number that cannot send the rows of a batch until somebody acts. A failed read

@@ -13,6 +13,7 @@ use zajil_model::advice::Advice;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageState, Status};
+use zajil_model::problem::INSTANCE_PLACEHOLDER;
 use zajil_model::refusal::Failure;
 use zajil_model::results::Prices;
 use zajil_model::time::Timestamp;
@@ -115,7 +116,8 @@ pub(crate) fn show_message_detail(
     let pause = instance.and_then(|instance| instance.link.pause_cause);
     let is_exact = |wait: &WaitStatus| wait.detail.is_some() || wait.newer_detail.is_some();
     let has_detail = pause.is_some() || waiting.is_some_and(is_exact);
-    let shown = waiting.map(|wait| waits::show_wait(wait, pause, None, advice));
+    let name = instance.map_or(INSTANCE_PLACEHOLDER, |instance| instance.name.as_str());
+    let shown = waiting.map(|wait| waits::show_wait(wait, name, pause, None, advice));
     let (sentence, remedy) = shown
         .clone()
         .map(|wait| (wait.message, wait.remedy))
@@ -129,7 +131,7 @@ pub(crate) fn show_message_detail(
         trace_id: trace_id.flatten(),
         remedy: state
             .final_failure()
-            .map(|failure| advice(failure).remedy.to_string()),
+            .map(|failure| advice(failure).remedy.for_instance(name).to_string()),
         ..error
     });
     MessageDetail {

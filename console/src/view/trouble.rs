@@ -76,7 +76,7 @@ impl AsTrouble for HoldShown {
             template: self.template.clone().unwrap_or_default(),
             quote: self.detail.or_empty(),
             trace_id: self.trace_id.or_empty(),
-            until: Some(self.until),
+            until: self.next_attempt(),
             daily_limit: None,
         }
     }

@@ -14,6 +14,8 @@ use crate::time::Timestamp;
 
 mod renewal;
 
+pub use renewal::{Backlog, Delays};
+
 /// Time between two reads for a hold. Twenty held numbers use 240 of Meta's 5,000 calls an hour.
 pub const REVIEW_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -83,14 +85,13 @@ pub struct HoldHistory {
     /// The read that found a block gone, unless a message has been refused since.
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered: Option<Block>,
-    /// Whether only the health speaks for the hold. The health may be wrong about a number, so one
-    /// message is tried in spite of it.
+    /// Whether only the health speaks for the hold. The health may be wrong about a number, so
+    /// messages are tried in spite of it until one is refused.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_unproven: bool,
-    /// Whether each hold that awaits evidence is removed when it ends. Up to version 0.6, holds
-    /// stayed in the list after their time.
+    /// Whether the holds that await evidence are stored as from version 0.7 on.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    removes_ended: bool,
+    is_upgraded: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,15 +125,16 @@ impl HoldHistory {
         self.is_confirmed &= !is_first;
         self.blocked = self.blocked.filter(|_| !is_first);
         (self.recovered, self.is_unproven) = (None, false);
-        self.removes_ended = true;
+        self.is_upgraded = true;
     }
 
     pub const fn is_unproven(&self) -> bool {
         self.is_unproven
     }
 
-    pub const fn set_unproven(&mut self, is_unproven: bool) {
-        self.is_unproven = is_unproven;
+    /// Notes that the hold that was just added is a [`HealthRead::new_hold`].
+    pub const fn on_unproven(&mut self) {
+        (self.is_unproven, self.tried_at) = (true, None);
     }
 
     pub const fn on_tried(&mut self, now: Timestamp) {
@@ -158,32 +160,29 @@ impl HoldHistory {
         }
     }
 
-    /// Returns the scopes of the announced restrictions that a read ends. Call this before
+    /// Returns the announced restrictions that a read ends. Call this before
     /// [`Self::on_health`].
     ///
     /// The health does not show every restriction, and a wrong end would send a whole campaign
     /// into one. So it counts only if it has shown this one before.
-    pub fn lifted_by(&self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
+    pub fn lifted_by(&self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<Hold> {
         let is_lifted =
             self.is_confirmed && self.is_current(read) && read.health == Some(Health::Available);
         let lifted = holds.restrictions(now).filter(|hold| hold.is_announced());
-        lifted
-            .filter(|_| is_lifted)
-            .map(|hold| hold.scope)
-            .collect()
+        lifted.filter(|_| is_lifted).cloned().collect()
     }
 
-    /// Returns the scopes whose cause the health has shown, and no longer shows. They end without a
-    /// trial if no message is there to be one. The health never shows complaints about marketing.
-    pub fn repaired(&self, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
+    /// Returns the holds that end without a trial: the health has shown their cause and no longer
+    /// does, and no message waits that could be one. It never shows complaints about marketing.
+    pub fn repaired(&self, holds: &Holds, backlog: Backlog, now: Timestamp) -> Vec<Hold> {
         let reason = self.recovered.map(|block| block.reason);
         let is_repaired = |hold: &&Hold| {
             hold.awaits_evidence()
                 && hold.scope != HoldScope::Marketing
                 && Some(hold.failure.reason) == reason
+                && !backlog.waits_for(hold, now)
         };
-        let repaired = holds.active(now).filter(is_repaired);
-        repaired.map(|hold| hold.scope).collect()
+        holds.active(now).filter(is_repaired).cloned().collect()
     }
 
     /// Whether the health says that every trial would fail.
@@ -192,19 +191,25 @@ impl HoldHistory {
             || holds.reviewed(now).all(|hold| self.blocks(hold, now))
     }
 
-    /// Unless an operator asks, the start of a hold counts as its first trial. An announced
-    /// restriction gets one trial an hour, however often an operator asks.
+    /// Unless an operator asks, the refusal that began a hold counts as its first trial. An
+    /// announced restriction gets one trial an hour, however often an operator asks.
     pub fn next_step(&self, is_asked: bool, holds: &Holds, now: Timestamp) -> NextStep {
+        let is_blocked = self.is_blocked(holds, now);
+        if is_blocked && !self.is_unproven {
+            return NextStep::Confirmed;
+        }
         let has_recovered = self.recovered.map(|block| block.read_at) > self.tried_at;
         let is_due = has_recovered || (is_asked && !holds.has_announced_restriction(now));
-        let interval = match holds.restrictions(now).next() {
-            Some(_) => TRIAL_INTERVAL,
-            None => REPAIR_INTERVAL,
+        let interval = if is_blocked || holds.restrictions(now).next().is_some() {
+            TRIAL_INTERVAL
+        } else {
+            REPAIR_INTERVAL
         };
-        let last = self.tried_at.max(self.restricted_at.filter(|_| !is_asked));
-        match last.map(|at| at + interval) {
-            _ if !self.is_unproven && self.is_blocked(holds, now) => NextStep::Confirmed,
-            Some(at) if at > now && !is_due && !self.is_unproven => NextStep::TrialAt(at),
+        let refused_at = self
+            .restricted_at
+            .filter(|_| !is_asked && !self.is_unproven);
+        match self.tried_at.max(refused_at).map(|at| at + interval) {
+            Some(at) if at > now && !is_due => NextStep::TrialAt(at),
             _ => NextStep::Trial,
         }
     }
@@ -245,22 +250,22 @@ impl HoldHistory {
 
 impl Holds {
     /// Whether a hold would cut a reviewed one short by replacing it. Only an announcement may, and
-    /// a hold that awaits evidence also gives way to another that needs a person.
+    /// a hold that awaits evidence also gives way to another that is reviewed.
     pub fn outlast(&self, hold: &Hold, now: Timestamp) -> bool {
         let is_longer = |other: &Hold| {
             (other.is_restriction() && other.until >= hold.until)
-                || (other.awaits_evidence() && !hold.needs_person(now))
+                || (other.awaits_evidence() && !hold.is_reviewed())
         };
         let mut same = self.active(now).filter(|other| other.is_same(hold));
         !(hold.is_restriction() && hold.is_announced()) && same.any(is_longer)
     }
 
-    pub fn has_announced_restriction(&self, now: Timestamp) -> bool {
+    fn has_announced_restriction(&self, now: Timestamp) -> bool {
         self.restrictions(now).any(Hold::is_announced)
     }
 
     /// Whether a reviewed hold affects all templates.
-    fn has_wide_review(&self, now: Timestamp) -> bool {
+    pub fn has_wide_review(&self, now: Timestamp) -> bool {
         let mut reviewed = self.reviewed(now);
         reviewed.any(|hold| hold.scope != HoldScope::Marketing)
     }
@@ -268,9 +273,11 @@ impl Holds {
     /// Whether a refusal only repeats an announced restriction of first contacts. Its code names
     /// the whole account, but replies are still allowed.
     pub fn explain(&self, hold: &Hold, now: Timestamp) -> bool {
+        let is_cause =
+            |other: &Hold| other.scope == HoldScope::FirstContacts && other.is_announced();
         hold.is_restriction()
             && !hold.is_announced()
             && hold.scope == HoldScope::Account
-            && self.of_first_contacts(now).is_some_and(Hold::is_announced)
+            && self.restrictions(now).any(is_cause)
     }
 }

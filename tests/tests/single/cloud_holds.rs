@@ -107,7 +107,10 @@ async fn only_the_trial_fails_until_the_account_has_paid() -> Result<()> {
     let scenario = start(json!({ "lacks_payment_method": true })).await?;
     let (customer, meta) = (&scenario.customer, &scenario.cloud_api);
     let count = async |status| customer.count(status).await;
-    assert!(failed_checks(&scenario).await.contains("payment method"));
+    let failed = failed_checks(&scenario).await;
+    assert!(failed.contains("payment method"), "{failed}");
+    assert!(failed.contains("until Meta sends one again"), "{failed}");
+    assert!(!failed.contains("check NAME"), "{failed}");
     let status = scenario.run_command("status", &[]).await?;
     assert_eq!(status.matches("payment required").count(), 1, "{status}");
 
@@ -136,7 +139,7 @@ async fn only_the_trial_fails_until_the_account_has_paid() -> Result<()> {
     assert_eq!(meta.request_count(), 2);
 
     meta.command(Method::PUT, "setup", &json!({})).await;
-    manage(&scenario, "check").await;
+    assert_eq!(failed_checks(&scenario).await, "");
 
     let answer = answer_a_question(&scenario, 2).await;
     customer.await_read(answer, seconds(20)).await;

@@ -224,7 +224,7 @@ impl InstanceState {
                 let template = template
                     .as_ref()
                     .map(|(name, language)| (&**name, &**language));
-                self.lift_hold(scope, template, now);
+                self.on_end_announced(scope, template, now);
             }
         }
     }

@@ -5,9 +5,13 @@ use std::time::Duration;
 
 use tokio::sync::oneshot::Sender;
 use zajil_actors_records::channel::Channels;
-use zajil_model::hold::review::{Health, HealthRead, HoldHistory, NextStep, REVIEW_INTERVAL};
-use zajil_model::hold::{Hold, HoldScope, Holds};
+use zajil_model::hold::review::{
+    Delays, Health, HealthRead, HoldHistory, NextStep, REVIEW_INTERVAL,
+};
+use zajil_model::hold::{HeldContent, Hold, HoldScope, Holds};
+use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
+use zajil_model::message::MessageRef;
 use zajil_model::time::Timestamp;
 use zajil_model::trial::Trial;
 use zajil_transport::{SessionEvent, TransportEvent};
@@ -29,9 +33,14 @@ pub(super) struct HoldReview {
     history: HoldHistory,
     health_due: Timestamp,
     templates_due: Timestamp,
+    delays: Delays,
     trial: Trial,
-    /// Until this time, only the row of a batch can become the trial.
-    rows_first_until: Option<Timestamp>,
+    /// Until this time, only a preferred message can become the trial.
+    prefers_until: Option<Timestamp>,
+    /// Batches with a trial that has said nothing about the holds. Their next row may do the same.
+    unfit: Vec<BatchId>,
+    /// How often such a trial may still be repeated at once.
+    repeats_left: u8,
     sent: Option<SentTrial>,
     /// Whether the channel has accepted the last trial, and then reported nothing.
     was_unreported: bool,
@@ -47,8 +56,11 @@ impl HoldReview {
             history,
             health_due: me.now(),
             templates_due: me.now(),
+            delays: Delays::assumed(me.now()),
             trial: Trial::default(),
-            rows_first_until: None,
+            prefers_until: None,
+            unfit: Vec::new(),
+            repeats_left: 0,
             sent: None,
             was_unreported: false,
         }
@@ -74,6 +86,7 @@ impl HoldReview {
         if hold.is_reviewed() {
             self.history.on_restricted(holds, now);
             self.was_unreported = false;
+            self.unfit.clear();
             self.end_trial();
         } else if hold.is_of_stopped_template(now) {
             self.templates_due = now + REVIEW_INTERVAL;
@@ -85,15 +98,26 @@ impl HoldReview {
         self.applies && holds.needs_renewal(now)
     }
 
-    /// Returns whether the holds have changed.
-    pub(super) fn renew(&mut self, holds: &mut Holds, has_messages: bool, now: Timestamp) -> bool {
-        self.history.renew(holds, has_messages, now)
+    pub(super) fn upgrade(&mut self, holds: &mut Holds, now: Timestamp) {
+        if self.applies {
+            self.history.upgrade(holds, now);
+        }
+    }
+
+    /// A number that is stopped looks at no message, so any may be waiting for a hold.
+    pub(super) fn delays(&mut self, is_stopped: bool, now: Timestamp) -> Delays {
+        if is_stopped {
+            self.delays = Delays::assumed(now);
+        }
+        self.delays
     }
 
     /// Notes that a hold delays a message. While messages wait for a template that the channel has
     /// stopped, the template is read now and then.
-    pub(super) fn on_delayed(&mut self, me: &ActorContext, hold: &Hold) {
+    pub(super) fn on_delayed(&mut self, me: &ActorContext, hold: &Hold, message: &MessageRef) {
         let now = me.now();
+        let content = HeldContent::of(message.message(), message.purpose());
+        self.delays.note(&content, now);
         if hold.is_of_stopped_template(now) && self.templates_due <= now {
             self.templates_due = now + REVIEW_INTERVAL;
             self.ask_for_templates(me, None);
@@ -103,11 +127,7 @@ impl HoldReview {
     /// Returns when the health has to be read, a hold renewed, or the trial chosen or judged.
     pub(super) fn wakes_at(&self, holds: &Holds, now: Timestamp) -> Option<Timestamp> {
         let due = self.is_needed(holds, now).then_some(self.health_due)?;
-        let others = [
-            self.report_due(),
-            self.rows_first_until,
-            holds.renews_at(now),
-        ];
+        let others = [self.report_due(), self.prefers_until, holds.renews_at(now)];
         others.into_iter().flatten().chain([due]).min()
     }
 
@@ -156,8 +176,8 @@ impl InstanceState {
             self.review.end_trial();
         } else if self.review.report_due().is_some_and(|at| at <= now) {
             self.on_trial_unreported(now);
-        } else if self.review.rows_first_until.is_some_and(|at| at <= now) {
-            self.review.rows_first_until = None;
+        } else if self.review.prefers_until.is_some_and(|at| at <= now) {
+            self.review.prefers_until = None;
             self.on_lifted(now);
         } else if self.review.health_due <= now {
             self.review.read_health(&self.me, false, None);
@@ -176,12 +196,13 @@ impl InstanceState {
     /// Reacts to new settings or a reconnect, which may follow the removal of a cause. Holds that
     /// cannot be verified end: if their cause remains, the next refusal adds them again.
     pub(super) fn reconsider_holds(&mut self, now: Timestamp) {
-        let has_messages = self.has_messages();
+        let backlog = self.held_backlog(now);
         for hold in self.holds.active(now) {
-            let is_verified = self.review.applies
-                && (hold.is_restriction() || (hold.awaits_evidence() && has_messages));
+            let protects =
+                hold.awaits_repair() && self.review.history.protects(&hold, backlog, now);
+            let is_verified = self.review.applies && (hold.is_restriction() || protects);
             if !is_verified && matches!(hold.scope, HoldScope::Instance | HoldScope::Account) {
-                self.lift_hold(hold.scope, None, now);
+                self.lift_holds(|other| *other == hold, now);
             } else if let Some((name, _)) = hold.template {
                 self.review.ask_for_templates(&self.me, Some(name));
             }
@@ -191,19 +212,35 @@ impl InstanceState {
         }
     }
 
+    /// Ends the holds that the channel says it has lifted. It never speaks of a repair.
+    pub(super) fn on_end_announced(
+        &mut self,
+        scope: HoldScope,
+        template: Option<(&str, &str)>,
+        now: Timestamp,
+    ) {
+        let is_reviewed = self.review.applies;
+        let is_lifted =
+            |hold: &Hold| hold.is_of(scope, template) && !(is_reviewed && hold.awaits_repair());
+        self.lift_holds(is_lifted, now);
+    }
+
     pub(super) fn on_health(&mut self, read: HealthRead, reply: Option<Sender<Option<NextStep>>>) {
         let now = self.me.now();
         if let Some(hold) = read.new_hold(self.holds.saved(), now) {
             self.add_hold(hold, now);
-            self.review.history.set_unproven(true);
+            self.review.history.on_unproven();
         }
         let mut ended = self.review.history.lifted_by(read, self.holds.saved(), now);
         self.review.history.on_health(read, now);
-        if !self.has_due_messages(now) {
-            ended.extend(self.review.history.repaired(self.holds.saved(), now));
-        }
-        for scope in ended {
-            self.end_reviewed_hold(scope, now);
+        let backlog = self.held_backlog(now);
+        ended.extend(
+            self.review
+                .history
+                .repaired(self.holds.saved(), backlog, now),
+        );
+        for hold in &ended {
+            self.end_reviewed_hold(hold, now);
         }
         self.housekeeping.request_checkpoint();
         let step = self
@@ -224,7 +261,7 @@ impl InstanceState {
             let step = history.next_step(is_asked, holds, now);
             match step {
                 NextStep::Confirmed => self.review.end_trial(),
-                NextStep::Trial => self.open_trial(now),
+                NextStep::Trial => self.begin_trials(now),
                 NextStep::TrialAt(at) => self.review.health_due = self.review.health_due.min(at),
             }
             step
@@ -241,7 +278,7 @@ impl InstanceState {
     }
 
     /// Has the same effects as a callback with the end of a restriction.
-    pub(super) fn end_reviewed_hold(&mut self, scope: HoldScope, now: Timestamp) {
+    fn end_reviewed_hold(&mut self, hold: &Hold, now: Timestamp) {
         let (context, instance) = (&self.me.context, &self.me.instance);
         let channel = context.channels.get(instance.transport);
         if let Some(callback) = channel.and_then(|channel| channel.callback()) {
@@ -250,16 +287,15 @@ impl InstanceState {
             let lifted = TransportEvent::Session(SessionEvent::Lifted { scope, template });
             callback.on_events(instance.account, &instance.settings, &[lifted]);
         }
-        let has_scope = |hold: &Hold| hold.scope == scope;
-        if self.holds.saved().restrictions(now).any(has_scope) {
-            let (directory, instance) = (context.directory.clone(), instance.id);
+        if hold.is_restriction() {
+            let (directory, instance, scope) = (context.directory.clone(), instance.id, hold.scope);
             context.node.tasks.spawn(async move {
                 if let Err(error) = directory.outdate_statements(instance, scope).await {
                     tracing::warn!(%instance, %error, "cannot store the end of a restriction");
                 }
             });
         }
-        self.lift_hold(scope, None, now);
+        self.lift_holds(|other| other == hold, now);
     }
 }
 

@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use zajil_model::hold::{Hold, HoldScope, Holds};
+use zajil_model::hold::review::Backlog;
+use zajil_model::hold::{Hold, Holds};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 
@@ -96,27 +97,41 @@ impl ActiveHolds {
 }
 
 impl InstanceState {
+    /// Continues with the holds of the checkpoint.
+    pub(super) fn resume_holds(&mut self) {
+        let now = self.me.now();
+        self.review.upgrade(&mut self.holds.holds, now);
+        self.renew_holds();
+        self.me.publish_holds(self.holds.active(now));
+    }
+
     /// Keeps the holds that await evidence from ending. Call this before anything reads the holds.
     pub(super) fn renew_holds(&mut self) {
         let now = self.me.now();
         if self.review.needs_renewal(self.holds.saved(), now) {
-            let has_messages = self.has_messages();
-            if self.review.renew(&mut self.holds.holds, has_messages, now) {
+            let backlog = self.held_backlog(now);
+            if self
+                .review
+                .history()
+                .renew(&mut self.holds.holds, backlog, now)
+            {
                 self.me.publish_holds(self.holds.active(now));
             }
         }
     }
 
-    /// Whether any message may need sending, also in a paused batch or on a later day.
-    pub(super) fn has_messages(&self) -> bool {
-        self.has_due_messages(self.me.now())
-            || !self.window.is_empty()
-            || !self.schedule.is_empty()
-            || self.inbox.has_paused_part()
+    pub(super) fn held_backlog(&mut self, now: Timestamp) -> Backlog {
+        let number = self.number_facts(self.me.node_facts());
+        let is_stopped = number.stop().is_some() || number.cap.is_some();
+        Backlog {
+            has_due: self.has_due_messages(now),
+            has_stopped_rows: self.inbox.has_stopped_rows(),
+            delays: self.review.delays(is_stopped, now),
+        }
     }
 
     /// Whether a message may be there to become a trial.
-    pub(super) fn has_due_messages(&self, now: Timestamp) -> bool {
+    fn has_due_messages(&self, now: Timestamp) -> bool {
         // Messages of paused queues have no expiry.
         self.window.next_expiry().is_some()
             || !self.outbox.is_empty()
@@ -157,18 +172,13 @@ impl InstanceState {
         self.me.publish_holds(self.holds.active(now));
     }
 
-    /// Ends a hold early, and sends the messages that it delayed.
-    pub(super) fn lift_hold(
-        &mut self,
-        scope: HoldScope,
-        template: Option<(&str, &str)>,
-        now: Timestamp,
-    ) {
-        if let Some(hold) = self.holds.holds.lift(scope, template) {
+    /// Ends some holds early, and sends the messages that they delayed.
+    pub(super) fn lift_holds(&mut self, is_lifted: impl Fn(&Hold) -> bool, now: Timestamp) {
+        for hold in self.holds.holds.lift(is_lifted) {
             tracing::info!(
                 account = %self.me.instance.account,
                 instance = %self.me.id(),
-                scope = scope.label(),
+                scope = hold.scope.label(),
                 "a hold has ended"
             );
             self.review.on_ended(hold, now);

@@ -2,10 +2,10 @@
 //! schedules their next attempts.
 
 use rand::Rng;
-use zajil_model::hold::{HeldContent, Hold};
+use zajil_model::hold::{HeldContent, Hold, HoldScope};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
-use zajil_model::refusal::{Failure, Refusal};
+use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_model::retry::{AmbiguousDecision, RetryDecision, decide_retry, throttle_wait};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
@@ -39,6 +39,10 @@ impl InstanceState {
         self.outcome(id, at, event);
         if self.review.passes_trial(id, event, self.me.now()) {
             self.pass_trial(self.me.now());
+        } else if event == MessageEvent::HeldBack
+            && let Some(trial) = self.review.fails_trial(id)
+        {
+            self.on_trial_unfit(&trial, self.me.now());
         }
         let was_submitted = self.outbox.remove_in_flight(id).is_some();
         if !was_submitted
@@ -60,13 +64,11 @@ impl InstanceState {
         code: u32,
         now: Timestamp,
     ) {
-        let was_trial = self.review.fails_trial(id);
-        if was_trial && let Refusal::Permanent(reason) = refusal {
-            let (channels, failure) = (&self.me.context.channels, Failure { reason, code });
-            let advice = channels.advice(self.me.instance.transport, failure);
-            if advice.is_about_person {
-                self.repeat_trial(now);
-            }
+        let trial = self.review.fails_trial(id);
+        if let Some(trial) = &trial
+            && !self.confirms_hold(refusal, code)
+        {
+            self.on_trial_unfit(trial, now);
         }
         if let Refusal::Throttled { wait_ms } = refusal {
             let mono = self.me.mono();
@@ -113,7 +115,7 @@ impl InstanceState {
                     scope
                 };
                 if let Some(hold) = Hold::from_refusal(scope, message, failure, until)
-                    && !(was_trial && self.holds.saved().explain(&hold, now))
+                    && !(trial.is_some() && self.holds.saved().explain(&hold, now))
                 {
                     self.add_hold(hold, now);
                 }
@@ -127,6 +129,21 @@ impl InstanceState {
                 self.settle(&prepared.ready, MessageEvent::Failed(failure), now)
             }
         }
+    }
+
+    /// Whether a refusal names a restriction of the sender, or a payment problem.
+    fn confirms_hold(&self, refusal: Refusal, code: u32) -> bool {
+        let reason = match refusal {
+            Refusal::Permanent(reason) => reason,
+            Refusal::Hold { scope, .. }
+                if !matches!(scope, HoldScope::Template | HoldScope::Recipient) =>
+            {
+                Reason::Restricted
+            }
+            _ => return false,
+        };
+        let failure = self.me.exact(Failure { reason, code });
+        matches!(failure.reason, Reason::Restricted | Reason::PaymentRequired)
     }
 
     /// Returns a message to its place in the queue after a refusal that the message did not cause.

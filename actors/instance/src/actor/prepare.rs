@@ -226,7 +226,7 @@ impl InstanceState {
             (Cause::Hold, Some(until)) => {
                 let delayed = Delayed::new(ready.queue, until, now);
                 if let Some(hold) = self.holds.of(&ready.item.message, now) {
-                    self.review.on_delayed(&self.me, hold);
+                    self.review.on_delayed(&self.me, hold, &ready.item.message);
                     self.faults.watch_delay(hold, delayed, now);
                 }
                 delayed

@@ -37,10 +37,11 @@ impl InstanceState {
             InstanceMsg::ReviewHolds(reply) => self.review_now(Some(reply)),
             InstanceMsg::SkipWait(reply) => {
                 self.faults.skip_wait(self.me.now());
+                self.skip_report_of_trial(self.me.now());
                 self.housekeeping.request_checkpoint();
                 requests::answer(reply, ());
             }
-            InstanceMsg::TrialPassed(scope) => self.end_reviewed_hold(scope, self.me.now()),
+            InstanceMsg::TrialPassed(scope) => self.end_tested_holds(scope, self.me.now()),
             InstanceMsg::RepeatTrial => self.repeat_trial(self.me.now()),
             InstanceMsg::HealthRead(read, reply) => self.on_health(*read, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),

@@ -1,5 +1,7 @@
 //! A payment problem holds templates until there is evidence that it is over.
 
+use std::time::Duration;
+
 use zajil_model::batch::BatchCommand;
 use zajil_model::fault::CallbackNeed;
 use zajil_model::hold::review::{Health, NextStep};
@@ -10,6 +12,7 @@ use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::silence::last_status;
 use super::{like_meta, seconds};
+use crate::support::people::{person, report, written};
 use crate::support::{World, text};
 
 const UNPAID: Failure = Failure {
@@ -40,7 +43,7 @@ async fn unpaid(health: Option<Health>) -> World {
     world
 }
 
-fn update(person: usize) -> Message {
+fn update(number: usize) -> Message {
     let template = TemplateMessage {
         name: "update".into(),
         language: "ar".into(),
@@ -50,7 +53,7 @@ fn update(person: usize) -> Message {
     };
     Message {
         payload: Payload::Template(Box::new(template)),
-        ..text(&format!("+96655000000{person}"), "")
+        ..text(&format!("+96655000000{number}"), "")
     }
 }
 
@@ -176,6 +179,117 @@ async fn trial_to_an_unreachable_person_is_repeated_at_once() {
     world.fail_last(Failure::of(Reason::NoSuchRecipient)).await;
 
     assert_eq!(world.attempts_within(5).await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn trial_is_repeated_only_three_times_at_once() {
+    let world = unpaid(None).await;
+    world.send((0..9).map(update).collect()).await;
+    world.check_number().await;
+
+    for _ in 0..4 {
+        seconds(5).await;
+        world.fail_last(Failure::of(Reason::NoSuchRecipient)).await;
+    }
+
+    assert_eq!(world.attempts_within(500).await, 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn campaign_that_fails_for_its_own_reason_gives_way() {
+    let world = unpaid(None).await;
+    world.queue_updates().await;
+    world.start_batch(world.offer_batch(), 4).await;
+    seconds(5).await;
+    world.check_number().await;
+    seconds(3).await;
+
+    world.fail_last(Failure::of(Reason::InvalidContent)).await;
+
+    seconds(10).await;
+    assert_eq!(world.whatsapp.texts(), ["offer", "update"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn templates_get_their_trial_right_after_a_reply() {
+    let world = unpaid(None).await;
+    world.send(vec![text("+966550000008", "first")]).await;
+    seconds(5).await;
+    world.fail_last(UNPAID).await;
+    world.send(vec![text("+966550000009", "second")]).await;
+    world.check_number().await;
+    assert_eq!(world.attempts_within(5).await, 2);
+
+    world.confirm_last().await;
+
+    world.queue_updates().await;
+    assert_eq!(world.attempts_within(10).await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replies_and_later_messages_keep_no_hold_of_templates() {
+    let world = unpaid(None).await;
+    let reminder = Message {
+        send_at: Some(world.clock.now() + Duration::from_secs(48 * HOUR)),
+        ..update(1)
+    };
+    world.send(vec![reminder]).await;
+
+    for _ in 0..30 {
+        world.send(vec![text("+966550000002", "reply")]).await;
+        seconds(60).await;
+    }
+
+    assert_eq!(world.hold_count().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn end_of_a_restriction_leaves_the_payment_hold() {
+    let world = unpaid(None).await;
+    world.queue_updates().await;
+    let (scope, template) = (HoldScope::FirstContacts, None);
+    let lifted = TransportEvent::Session(SessionEvent::Lifted { scope, template });
+
+    world.callback(vec![lifted]).await;
+
+    assert_eq!(world.attempts_within(60).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unreported_trial_against_the_health_leaves_two_ways_out() {
+    for has_callbacks_now in [true, false] {
+        let world = with_health(BLOCKED).await;
+        world.check_number().await;
+        world.queue_updates().await;
+        assert_eq!(world.attempts_within(HOUR - 60).await, 1);
+        assert_eq!(world.attempts_within(300).await, 2);
+
+        if has_callbacks_now {
+            world.confirm_last().await;
+        } else {
+            let instances = world.engine.instances();
+            instances.skip_wait(&world.instance).await.unwrap();
+        }
+
+        assert_eq!(world.attempts_within(10).await, 3);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn template_within_a_window_does_not_disprove_the_health() {
+    let world = with_health(BLOCKED).await;
+    let own_phone = person(Some("+966550000009"), None);
+    let hello = written(&own_phone, "Hello", world.clock.now());
+    let reported = report(&world.engine, &world.instance, [hello]).await;
+    reported.unwrap();
+    world.check_number().await;
+    world.send(vec![update(9)]).await;
+    assert_eq!(world.attempts_within(5).await, 1);
+
+    world.confirm_last().await;
+
+    world.queue_updates().await;
+    assert_eq!(world.attempts_within(10).await, 1 + 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -240,7 +240,7 @@ pub struct HoldShown {
     /// Name and language of the template, if `scope` is `template`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub template: Option<String>,
-    /// Time at which sending is tried again.
+    /// Time at which the hold ends, unless Zajil extends it because its cause may remain.
     pub until: ApiTime,
     /// The channel's own explanation.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -257,6 +257,11 @@ impl HoldShown {
             (HoldScope::FirstContacts, FailureReason::Throttled) => "daily_limit",
             (_, reason) => reason.as_str(),
         }
+    }
+
+    /// Returns `until`, unless the hold waits for a payment, so that the time only moves on.
+    pub fn next_attempt(&self) -> Option<ApiTime> {
+        (self.reason != FailureReason::PaymentRequired).then_some(self.until)
     }
 
     pub fn explained(self, error: Option<&ChannelError>) -> Self {

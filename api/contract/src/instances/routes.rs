@@ -153,6 +153,7 @@ routes! {
     ///
     /// This ends `marketing_waiting` and the fault `callbacks_stopped`. People whose STOP has not
     /// arrived yet may then get marketing. A later gap in the callbacks begins a new wait.
+    /// It also ends a hold that only Meta's health status has caused, if its trial got no callback.
     SkipWait {
         skip_wait: POST "/instances/{instance}/skip-wait",
         access: User(Admin),

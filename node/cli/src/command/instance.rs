@@ -175,6 +175,9 @@ pub enum InstanceAction {
     /// When Zajil has missed callbacks, it delays marketing until Meta resends them, because one of
     /// them may contain a STOP reply. If you skip this wait, a person who has replied STOP may
     /// still get marketing.
+    ///
+    /// This also ends a hold that only Meta's health status has caused, if the message that Zajil
+    /// tried got no callback. Make sure first that this message has arrived.
     SkipWait(Named),
     /// Connect a number to WhatsApp again, after you have disconnected it or Zajil has stopped it
     /// because of repeated errors.

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::address::Address;
-use zajil_model::hold::{HeldContent, HoldScope, Holds};
-use zajil_model::id::MessageId;
+use zajil_model::hold::review::NextStep;
+use zajil_model::hold::{HeldContent, Hold, HoldScope, Holds};
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::MessageRef;
 use zajil_model::send_window::BlockedBy;
@@ -20,15 +21,20 @@ use crate::actor::{InstanceMsg, InstanceState};
 /// Time to wait for a callback about the trial. Meta reports a failure within seconds.
 const REPORTED_WITHIN: Duration = Duration::from_secs(120);
 
-/// Time in which only a batch may provide the trial, if one waits. A row that fails can be retried,
-/// and a single message cannot. A row needs milliseconds to get its places in the limits.
-const ROWS_FIRST_FOR: Duration = Duration::from_secs(5);
+/// Time in which only a preferred message may be the trial. A row needs milliseconds to get its
+/// places in the limits, and single messages are read from the schedule within seconds.
+const PREFERS_FOR: Duration = Duration::from_secs(5);
+
+/// How often a trial that fails for its own reason is repeated before the next is due. Each repeat
+/// may lose a message, and writes two records for every held single message.
+const MAX_REPEATS: u8 = 3;
 
 /// A trial whose outcome is not known yet.
 #[derive(Debug)]
-pub(super) struct SentTrial {
+pub(in crate::actor) struct SentTrial {
     id: MessageId,
     recipient: Address,
+    batch: Option<BatchId>,
     /// The holds that end if it succeeds.
     scopes: Vec<HoldScope>,
     submitted_at: Timestamp,
@@ -65,14 +71,21 @@ impl HoldReview {
         window: &MessageWindow,
         now: Timestamp,
     ) -> bool {
-        let is_row = message.chunk().queue.batch().is_some();
+        let batch = message.chunk().queue.batch();
+        let is_row = batch.is_some();
+        // A row that fails can be retried, and a single message cannot. So rows come first, until
+        // one of them has turned out to be unfit.
+        let is_preferred = match batch {
+            Some(batch) => !self.unfit.contains(&batch),
+            None => !self.unfit.is_empty(),
+        };
         // A row that waits for something else, such as the daily limit, gives way.
         let find = |id| match window.get(id) {
             Some(chosen) if !is_row && chosen.queue.batch().is_some() => BlockedBy::Absent,
             _ => window.blocked_reason(id),
         };
         self.trial.is_open(now)
-            && (is_row || self.rows_first_until.is_none())
+            && (is_preferred || self.prefers_until.is_none())
             && self.tested_by(message, holds, now).is_some()
             && self.trial.offer(message.id(), find, now)
     }
@@ -100,6 +113,7 @@ impl HoldReview {
         self.sent = Some(SentTrial {
             id,
             recipient: message.message().recipient.clone(),
+            batch: message.chunk().queue.batch(),
             scopes: self.tested_by(message, holds, now).unwrap_or_default(),
             submitted_at: now,
             report_due: None,
@@ -112,9 +126,9 @@ impl HoldReview {
         self.sent.as_ref().is_some_and(|sent| sent.id == id)
     }
 
-    /// Notes the refusal of a message, and returns whether it was the trial.
-    pub(in crate::actor) fn fails_trial(&mut self, refused: MessageId) -> bool {
-        self.sent.take_if(|sent| sent.id == refused).is_some()
+    /// Gives up on a message that has not left. Returns the trial if the message was one.
+    pub(in crate::actor) fn fails_trial(&mut self, id: MessageId) -> Option<SentTrial> {
+        self.sent.take_if(|sent| sent.id == id)
     }
 
     /// Notes a report about a message, and returns whether it shows that the trial has passed.
@@ -135,7 +149,7 @@ impl HoldReview {
 
     pub(super) fn end_trial(&mut self) {
         self.trial.close();
-        (self.rows_first_until, self.sent) = (None, None);
+        (self.prefers_until, self.sent) = (None, None);
     }
 
     pub(super) fn report_due(&self) -> Option<Timestamp> {
@@ -161,8 +175,14 @@ impl HoldReview {
 }
 
 impl InstanceState {
+    /// Opens the trial that is due.
+    pub(super) fn begin_trials(&mut self, now: Timestamp) {
+        self.review.repeats_left = MAX_REPEATS;
+        self.open_trial(now);
+    }
+
     /// Lets the next fit message pass, unless that is allowed already.
-    pub(super) fn open_trial(&mut self, now: Timestamp) {
+    fn open_trial(&mut self, now: Timestamp) {
         if self.review.trial.is_open(now) {
             return;
         }
@@ -174,14 +194,30 @@ impl InstanceState {
         let has_rows = window.waiting().into_iter().any(is_running_row);
         self.review.end_trial();
         self.review.trial.open(now);
-        self.review.rows_first_until = has_rows.then(|| now + ROWS_FIRST_FOR);
-        self.on_lifted(now);
+        self.review.prefers_until = has_rows.then(|| now + PREFERS_FOR);
+        if has_rows && self.review.unfit.is_empty() {
+            self.hasten_delayed(now);
+        } else {
+            self.on_lifted(now);
+        }
     }
 
-    /// Tries another message after a trial that has said nothing about the holds.
+    /// Reacts to a trial that has not left for a reason that says nothing about the holds.
+    pub(in crate::actor) fn on_trial_unfit(&mut self, trial: &SentTrial, now: Timestamp) {
+        let unfit = &mut self.review.unfit;
+        if let Some(batch) = trial.batch.filter(|batch| !unfit.contains(batch)) {
+            unfit.push(batch);
+        }
+        if let Some(left) = self.review.repeats_left.checked_sub(1) {
+            self.review.repeats_left = left;
+            self.repeat_trial(now);
+        }
+    }
+
+    /// Tries another message at once, if an operator could ask for that.
     pub(in crate::actor) fn repeat_trial(&mut self, now: Timestamp) {
         if self.is_under_review(now)
-            && !self.holds.saved().has_announced_restriction(now)
+            && self.review.history.next_step(true, self.holds.saved(), now) == NextStep::Trial
             && !self.review.awaits_outcome(now)
         {
             self.open_trial(now);
@@ -194,14 +230,34 @@ impl InstanceState {
             return;
         };
         self.review.was_unreported = false;
-        let is_unproven = self.review.history.is_unproven();
+        let has_first_contacts = sent.scopes.contains(&HoldScope::FirstContacts);
+        let window = self.session.reply_window().filter(|_| has_first_contacts);
         for scope in sent.scopes {
-            match (scope, self.session.reply_window()) {
-                (HoldScope::FirstContacts, Some(length)) if !is_unproven => {
-                    pass_if_first_contact(&self.me, sent.recipient.clone(), length);
-                }
-                _ => self.end_reviewed_hold(scope, now),
+            if scope != HoldScope::FirstContacts || window.is_none() {
+                self.end_tested_holds(scope, now);
             }
+        }
+        if let Some(length) = window {
+            pass_if_first_contact(&self.me, sent.recipient, length);
+        } else if self.holds.saved().has_wide_review(now) {
+            // The trial was a reply, and the templates still need theirs.
+            self.repeat_trial(now);
+        }
+    }
+
+    pub(in crate::actor) fn end_tested_holds(&mut self, scope: HoldScope, now: Timestamp) {
+        let is_tested = |hold: &Hold| hold.scope == scope && hold.is_reviewed();
+        for hold in self.holds.active(now).into_iter().filter(is_tested) {
+            self.end_reviewed_hold(&hold, now);
+        }
+    }
+
+    /// Takes an operator's word for a trial that no callback has confirmed, if only the health
+    /// speaks for the hold. Without callbacks, nothing else can show that the health is wrong.
+    pub(in crate::actor) fn skip_report_of_trial(&mut self, now: Timestamp) {
+        let review = &self.review;
+        if review.history.is_unproven() && review.was_unreported && !review.awaits_outcome(now) {
+            self.end_tested_holds(HoldScope::FirstContacts, now);
         }
     }
 
@@ -213,8 +269,6 @@ impl InstanceState {
         if !is_blocked && (is_second || !self.faults.hears(now)) {
             return self.pass_trial(now);
         }
-        self.review.history.set_unproven(false);
-        self.housekeeping.request_checkpoint();
         // A late callback still counts.
         if let Some(sent) = &mut self.review.sent {
             sent.report_due = None;
@@ -222,16 +276,19 @@ impl InstanceState {
     }
 }
 
-/// A message within an open window may pass a hold of first contacts that still applies.
+/// A message within an open window may pass a hold of first contacts that still applies. If the
+/// window cannot be read, the next trial that is due decides.
 fn pass_if_first_contact(me: &ActorContext, recipient: Address, length: Duration) {
     let (context, instance) = (Arc::clone(&me.context), Arc::clone(&me.instance));
     let (send, sent_from) = (me.sender(), me.now() - REPORTED_WITHIN);
     me.context.node.tasks.spawn(async move {
         let open = open_windows(&context, &instance, &[recipient], sent_from - length).await;
-        send(if open.is_ok_and(|open| open == [false]) {
-            InstanceMsg::TrialPassed(HoldScope::FirstContacts)
-        } else {
-            InstanceMsg::RepeatTrial
-        });
+        if let Ok(open) = open {
+            send(if open == [false] {
+                InstanceMsg::TrialPassed(HoldScope::FirstContacts)
+            } else {
+                InstanceMsg::RepeatTrial
+            });
+        }
     });
 }

@@ -30,9 +30,11 @@ impl Inbox {
             .is_some_and(|batch| self.gate(Queue::Part(batch)) == Gate::Cancelled)
     }
 
-    pub(crate) fn has_paused_part(&self) -> bool {
-        let mut parts = self.parts.values();
+    /// Whether a batch that has begun is paused, outside its sending hours, or checks its audience.
+    pub(crate) fn has_stopped_rows(&self) -> bool {
+        let (mut parts, mut queues) = (self.parts.values(), self.queues.values());
         parts.any(|part| part.is_in(PartPhase::Paused))
+            || queues.any(|entry| matches!(entry.gate, Gate::Closed(_) | Gate::Unchecked))
     }
 
     pub(crate) fn part_state(&self, batch: BatchId) -> Option<&PartState> {

@@ -168,6 +168,12 @@ fn hold(hold: &HoldShown) -> String {
         0 => String::new(),
         code => format!(" (code {code})"),
     };
-    let until = shown_time(hold.until);
-    format!("{}: {reason}{code} until {until}", what.trim_end())
+    let until = hold
+        .next_attempt()
+        .map(|at| format!(" until {}", shown_time(at)));
+    format!(
+        "{}: {reason}{code}{}",
+        what.trim_end(),
+        until.unwrap_or_default()
+    )
 }

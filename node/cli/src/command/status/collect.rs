@@ -166,8 +166,9 @@ async fn add_details(line: &mut InstanceLine, client: &NodeClient) {
     line.in_flight = Some(instance.data.in_flight.into());
     line.rate_now = Some(instance.data.rate_now);
     let details = problems::of_instance(&instance.data);
-    // The summary has named one of the holds.
-    line.problems.retain(|problem| !details.contains(problem));
+    // The summary has only the reason of a hold, with which its details begin.
+    let is_repeated = |problem: &str| details.iter().any(|detail| detail.starts_with(problem));
+    line.problems.retain(|problem| !is_repeated(problem));
     line.problems.extend(details);
     if line.waiting > 0
         && let Ok(page) = client.call(ListBatches::call()).await

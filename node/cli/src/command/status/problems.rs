@@ -37,13 +37,24 @@ pub(super) fn of_summary(instance: &InstanceSummary) -> Vec<String> {
                 }
                 FaultCause::Newer(_) => of_pause(problem),
             });
-    let holds = instance.hold.iter();
-    let block = holds.filter(|hold| hold.reason != FailureReason::Throttled);
     faults
         .map(str::to_owned)
-        .chain(block.map(|hold| of_hold(hold, false)))
+        .chain(blocks_among(&instance.problems))
         .chain(instance.warning_kinds.iter().map(of_warning))
         .collect()
+}
+
+/// Returns the reasons of the holds that do not pass by themselves, each once.
+fn blocks_among(problems: &[String]) -> Vec<String> {
+    let blocks = [
+        FailureReason::InvalidToken,
+        FailureReason::MissingPermission,
+        FailureReason::PaymentRequired,
+        FailureReason::Restricted,
+    ];
+    let words = blocks.iter().map(|reason| reason.as_str());
+    let named = words.filter(|word| problems.iter().any(|problem| problem == *word));
+    named.map(spaced).collect()
 }
 
 fn of_pause(problem: &str) -> Option<&'static str> {
@@ -93,8 +104,11 @@ fn of_hold(hold: &HoldShown, is_linked_phone: bool) -> String {
         FailureReason::Temporary => "fault or maintenance at WhatsApp",
         _ => "restricted",
     };
-    let (scope, until) = (shown(&hold.scope), shown_time(hold.until));
-    format!("{} ({scope}) until {until}", spaced(what))
+    let until = hold
+        .next_attempt()
+        .map(|at| format!(" until {}", shown_time(at)));
+    let (scope, until) = (shown(&hold.scope), until.unwrap_or_default());
+    format!("{} ({scope}){until}", spaced(what))
 }
 
 fn spaced(word: &str) -> String {
@@ -140,6 +154,32 @@ mod tests {
 
         assert_eq!(problems[..2], ["logged out", "paused"]);
         assert!(problems[2].starts_with("restricted (marketing) until 2027-01-15 08:00:00 UTC ("));
+    }
+
+    #[test]
+    fn payment_problem_is_named_behind_holds_that_pass() {
+        let problems = [
+            "throttled",
+            "temporary",
+            "payment_required",
+            "payment_required",
+        ];
+
+        assert_eq!(
+            blocks_among(&problems.map(str::to_owned)),
+            ["payment required"]
+        );
+    }
+
+    #[test]
+    fn payment_problem_is_shown_without_an_end() {
+        let hold = json!({
+            "scope": "account", "reason": "payment_required", "channel_code": 7, "until": TIME,
+        });
+
+        let problems = of_instance(&instance(&json!({ "holds": [hold] })));
+
+        assert_eq!(problems, ["payment required (account)"]);
     }
 
     #[test]

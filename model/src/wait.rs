@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::hold::Hold;
+use crate::refusal::Reason;
 use crate::time::Timestamp;
 
 /// Time after which an instance counts as stalled if it has due messages, sends none, and knows no
@@ -111,9 +112,9 @@ impl WaitStatus {
             .with_newer(NewerDetail::Repeats)
     }
 
-    /// Nobody knows when a repair is done, so that wait has no time.
+    /// Nobody knows when somebody will pay, so that wait has no time.
     pub fn held(hold: &Hold) -> Self {
-        let until = (!hold.awaits_repair()).then_some(hold.until);
+        let until = (hold.failure.reason != Reason::PaymentRequired).then_some(hold.until);
         Self::new(WaitReason::Restricted, until).with(WaitDetail::Hold(hold.clone()))
     }
 

@@ -177,7 +177,7 @@ async fn wait_for_the_history_is_named_wherever_it_shows() -> Result<()> {
     ] {
         assert!(
             shown.contains(&problem::awaits_history().to_string())
-                && !shown.contains(&problem::start_or_resume().to_string()),
+                && !shown.contains("If the number is paused"),
             "{shown}"
         );
     }

@@ -234,11 +234,8 @@ impl InstanceState {
         let mut ended = self.review.history.lifted_by(read, self.holds.saved(), now);
         self.review.history.on_health(read, now);
         let backlog = self.held_backlog(now);
-        ended.extend(
-            self.review
-                .history
-                .repaired(self.holds.saved(), backlog, now),
-        );
+        let history = &self.review.history;
+        ended.extend(history.repaired(self.holds.saved(), backlog, now));
         for hold in &ended {
             self.end_reviewed_hold(hold, now);
         }

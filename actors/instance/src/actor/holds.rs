@@ -110,11 +110,8 @@ impl InstanceState {
         let now = self.me.now();
         if self.review.needs_renewal(self.holds.saved(), now) {
             let backlog = self.held_backlog(now);
-            if self
-                .review
-                .history()
-                .renew(&mut self.holds.holds, backlog, now)
-            {
+            let history = self.review.history();
+            if history.renew(&mut self.holds.holds, backlog, now) {
                 self.me.publish_holds(self.holds.active(now));
             }
         }

@@ -26,7 +26,8 @@ owner_request!(
 );
 
 impl Instances {
-    /// Ends the wait of an instance's marketing for callbacks. A later gap begins a new wait.
+    /// Ends the wait of an instance's marketing for callbacks. A later gap begins a new wait. Also
+    /// ends a hold that only the health has caused, if its trial got no callback.
     ///
     /// # Errors
     /// The owner or the instance does not respond.

@@ -137,6 +137,7 @@ impl ChangeBatch {
         }
         record.has_zones |= new.rules.needs_zones();
         (record.name, record.start_at, record.deadline) = (new.name, new.start_at, new.deadline);
+        record.switch_auto_retry(new.rules.retry_declined);
         record.rules = new.rules;
         record.life.count_change();
         Ok(CommandEffect::Changed)

@@ -102,9 +102,10 @@ impl BatchRecord {
                 || can_lose(SourceKind::Batch))
     }
 
-    /// Whether a check or a copy may still read the audience and the exclusions.
+    /// Whether a check, a copy or a planned retry may still read the audience and the exclusions.
     pub(super) fn may_read_audience(&self) -> bool {
-        !self.life.state.is_ended() && (self.is_checked() || self.life.takes_rows())
+        let may_send = !self.life.state.is_ended() || self.retry_planned_at().is_some();
+        may_send && (self.is_checked() || self.life.takes_rows())
     }
 
     /// Returns the sources to which the people of the batch must still belong.

@@ -80,11 +80,15 @@ impl Batches {
         command: BatchCommand,
     ) -> Result<BatchUpdate, BatchError> {
         let record = self.record(account, id).await?;
+        if command == BatchCommand::Cancel && record.shares_auto_retry() {
+            return self.cancel_with_auto_retry(&record).await;
+        }
         self.command_with_limit(&record, command, None).await
     }
 
-    /// Like [`Self::command`]. For a start, `max_people` takes the place of the batch's own limit.
-    /// If the batch has more people, the result is a draft with a `refused_start`.
+    /// Like [`Self::command`], but a cancel reaches no other attempt. For a start, `max_people`
+    /// takes the place of the batch's own limit. If the batch has more people, the result is a draft
+    /// with a `refused_start`.
     #[boxed]
     pub async fn command_with_limit(
         &self,
@@ -114,8 +118,12 @@ impl Batches {
         }
         let (batches, id) = (self.clone(), request.id);
         let execute = async move {
-            let life = batches.record(request.account, id).await?.life;
-            if life.lacks_command(request.after, request.command) {
+            let is_due = batches.record(request.account, id).await.map(|record| {
+                record.life.lacks_command(request.after, request.command)
+                    || (request.command == BatchCommand::Cancel
+                        && record.retry_planned_at().is_some())
+            })?;
+            if is_due {
                 request.execute(&batches).await?;
             }
             Ok::<_, BatchError>(())

@@ -25,7 +25,7 @@ impl Batches {
         group: i64,
         is_upgraded: bool,
     ) -> Result<(), BatchError> {
-        let mut records = self.unfinished(account).await?;
+        let mut records = self.active_records(account).await?;
         records.retain(|record| record.depends_on(group));
         let keeps_group = |record: &&BatchRecord| !is_upgraded || !record.is_idle_draft();
         if let Some(record) = records.iter().find(keeps_group) {

@@ -99,7 +99,7 @@ impl Batches {
                     .iter()
                     .any(|part| part.filters_contacts_by(column))
         };
-        let records = self.unfinished(account).await?;
+        let records = self.active_records(account).await?;
         Ok(records.into_iter().find(uses).map(|record| record.id))
     }
 
@@ -113,8 +113,19 @@ impl Batches {
         Ok(deleted)
     }
 
-    /// Reads the batches that have not ended. Skips a damaged row, so that it hides no other.
+    /// Reads the batches that have not ended.
     pub(super) async fn unfinished(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<BatchRecord>, StoreError> {
+        let mut records = self.active_records(account).await?;
+        records.retain(|record| record.life.state != BatchState::Finished);
+        Ok(records)
+    }
+
+    /// Reads the batches that have not ended, or that plan a retry. Skips a damaged row, so that it
+    /// hides no other.
+    pub(super) async fn active_records(
         &self,
         account: AccountId,
     ) -> Result<Vec<BatchRecord>, StoreError> {
@@ -130,8 +141,6 @@ impl Batches {
                 }
             }
         }
-        // A finished batch stays in the list while it plans a retry.
-        records.retain(|record| record.life.state != BatchState::Finished);
         Ok(records)
     }
 

@@ -21,6 +21,7 @@ use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, Batches, notify, store};
 
 pub(super) mod automatic;
+mod cancel;
 mod options;
 mod plan;
 
@@ -65,6 +66,8 @@ impl Batches {
         let retry_of = check(plan, now)?;
         let mut rules = source.rules.clone();
         rules.end_at = plan.end_at;
+        // Whoever retries by hand has agreed only to the cost of that retry.
+        rules.retry_declined = plan.selection.is_automatic;
         let mut record = BatchRecord {
             rules,
             id: self.new_id(plan.id).await?,

@@ -105,6 +105,11 @@ impl Order {
         }
     }
 
+    /// No other retry starts after its copy.
+    pub fn is_automatic_retry(&self) -> bool {
+        self.source == Source::Retry && self.start != Start::Separate
+    }
+
     /// Whether the batch may have other rows. If not, it is cancelled when its order fails.
     pub const fn is_addition(&self) -> bool {
         !self.seals && self.replaces.is_none()

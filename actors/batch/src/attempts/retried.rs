@@ -77,8 +77,10 @@ impl Batches {
     #[boxed]
     pub async fn retried(&self, record: &BatchRecord) -> Result<Retried, BatchError> {
         let first = self.first_attempt(record.clone()).await?;
+        let mut retries = self.retries_of(&first).await?;
+        retries.retain(|retry| retry.life.started_at.is_some() || !retry.life.state.is_ended());
         let mut campaign = Retried {
-            retries: self.retries_of(&first).await?,
+            retries,
             first,
             merged: None,
         };
@@ -86,6 +88,15 @@ impl Batches {
             campaign.merged = Box::pin(self.merged_totals(&campaign)).await?;
         }
         Ok(campaign)
+    }
+
+    /// Returns the first batch of a campaign, and then all its retries, also discarded ones.
+    #[boxed]
+    pub async fn with_retries(&self, record: &BatchRecord) -> Result<Vec<BatchRecord>, BatchError> {
+        let first = self.first_attempt(record.clone()).await?;
+        let mut attempts = self.retries_of(&first).await?;
+        attempts.insert(0, first);
+        Ok(attempts)
     }
 
     /// Returns the batch that a retry repeats, through any number of retries, or the batch itself.
@@ -147,7 +158,6 @@ impl Batches {
                 retries.push(member);
             }
         }
-        retries.retain(|retry| retry.life.started_at.is_some() || !retry.life.state.is_ended());
         Ok(retries)
     }
 

@@ -79,10 +79,13 @@ impl Batches {
     ) -> Result<UploadReport, BatchError> {
         if order.source == Source::Retry {
             let source = record.retry_of.ok_or(BatchError::NotFound)?.batch;
-            let plan = self.plan_retry((record.account, source), RetryRequest::default());
-            let plan = plan.await?;
+            let request = RetryRequest {
+                is_automatic: order.is_automatic_retry(),
+                ..RetryRequest::default()
+            };
+            let plan = self.plan_retry((record.account, source), request).await?;
             // A database may show an automatic retry before the list that says which rows it takes.
-            if plan.interrupted.is_none() && order.start != Start::Separate {
+            if plan.interrupted.is_none() && order.is_automatic_retry() {
                 return Err(BatchError::Outdated);
             }
             self.copy_retry(&plan, record).await?;

@@ -1,5 +1,6 @@
 //! The changes that an order makes to its batch. The actor stores each as one step.
 
+use zajil_model::batch::auto_retry::AutoRetry;
 use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
 use zajil_model::batch::order::{Order, Source, Start};
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
@@ -53,6 +54,10 @@ impl OrderStep {
             _ if record.life.state.is_ended() => return Ok(CommandEffect::Unchanged),
             Self::Finish { checked_at, .. } => record.finish_order(*checked_at, progress, now)?,
             Self::Fail { why, cancels } => {
+                // Nobody is waiting for the result of an automatic retry, so its campaign must tell.
+                if record.open_order().is_some_and(Order::is_automatic_retry) {
+                    record.auto_retry = Some(AutoRetry::Refused(why.clone()));
+                }
                 (record.order, record.copy_failure) = (None, Some(why.clone()));
                 if *cancels && record.life.state == BatchState::Draft {
                     record.life.cancel(now)?;

@@ -71,17 +71,6 @@ impl BatchRecord {
         }
     }
 
-    /// Whether a cancel of the batch means its planned retry. Such a cancel can be repeated.
-    pub(crate) fn has_retry_to_cancel(&self) -> bool {
-        self.retry_planned_at().is_some() || self.auto_retry == Some(AutoRetry::Cancelled)
-    }
-
-    /// Also removes the rule, which a retry by hand would inherit.
-    pub(crate) fn cancel_auto_retry(&mut self) -> CommandEffect {
-        (self.auto_retry, self.rules.retry_declined) = (Some(AutoRetry::Cancelled), false);
-        CommandEffect::Changed
-    }
-
     /// Gives up a retry that the old installation may have made after the backup. The operator who
     /// confirms the batch is only asked what people have done.
     pub(crate) fn doubt_auto_retry(&mut self, lost_until: Timestamp) {

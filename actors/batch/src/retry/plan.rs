@@ -316,7 +316,9 @@ impl RetryPlan {
     fn note_attempt(&mut self, attempt: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
         let listed = self.relatives.retries().find(|own| own.batch == attempt.id);
         let selection = listed.and_then(|own| own.selection.clone());
-        let life = &attempt.life;
+        // A scheduled draft keeps its rows and needs nobody, so an automatic retry takes the others.
+        let is_passed_over = self.selection.is_automatic && attempt.start_at.is_some();
+        let awaits_start = attempt.life.state == BatchState::Draft && !is_passed_over;
         match (attempt.retry_of, selection) {
             (None, _) if attempt.is_incomplete() => {
                 return Err(match attempt.copy_failure {
@@ -328,9 +330,7 @@ impl RetryPlan {
                 self.senders.clone_from(&attempt.senders);
                 (self.interrupted, self.selection) = (Some(Box::new(attempt.clone())), selection);
             }
-            (Some(retry), Some(_))
-                if life.state == BatchState::Draft && retry.not_before <= now =>
-            {
+            (Some(retry), Some(_)) if awaits_start && retry.not_before <= now => {
                 return Err(problem::retry_exists(attempt.id).into());
             }
             _ => {}

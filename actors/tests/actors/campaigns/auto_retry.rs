@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use zajil_actors::batch::NewBatch;
-use zajil_actors::engine::dispatch::GetStoredFormat;
+use zajil_actors::batch::{NewBatch, store};
+use zajil_actors::engine::dispatch::{GetStoredFormat, RunBatchCommand};
+use zajil_model::batch::order::{Order, Start};
+use zajil_model::batch::retry::Ending;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
@@ -41,8 +43,9 @@ impl World {
     }
 
     async fn retry_obstacle(&self, id: BatchId) -> Option<String> {
-        let record = self.batch(id).await.record;
-        let obstacle = record.auto_retry.as_ref()?.obstacle()?;
+        let (batches, record) = (self.engine.batches(), self.batch(id).await.record);
+        let holder = batches.holder_of_auto_retry(&record).await.unwrap()?;
+        let obstacle = holder.auto_retry?.obstacle()?;
         Some(obstacle.code().to_owned())
     }
 
@@ -156,6 +159,115 @@ async fn nothing_is_retried_after_a_cancel() {
         (view.record.life.state, view.retries.len()),
         (BatchState::Finished, 0)
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_batch_shows_and_cancels_the_second_retry() {
+    let (world, id) = planning_a_retry().await;
+    fast_forward(DAY + 60).await;
+    world.decline(4).await;
+    let (batches, first) = (world.engine.batches(), world.batch(id).await);
+    let holder = batches.holder_of_auto_retry(&first.record).await.unwrap();
+    let holder = holder.unwrap();
+    assert_eq!(first.retries, [holder.id]);
+    assert!(holder.retry_planned_at().is_some());
+
+    for _ in 0..2 {
+        world.command(id, BatchCommand::Cancel).await;
+    }
+
+    assert_eq!(world.batch(holder.id).await.record.retry_planned_at(), None);
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_CANCELLED));
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_of_an_automatic_retry_ends_the_other_plans() {
+    let (world, id) = planning_a_retry().await;
+    fast_forward(2 * HOUR).await;
+    world.decline(1).await;
+    fast_forward(DAY - HOUR + 300).await;
+    let first = world.batch(id).await;
+    assert!(first.record.retry_planned_at().is_some());
+
+    world.command(first.retries[0], BatchCommand::Cancel).await;
+    fast_forward(HOUR).await;
+
+    assert_eq!(world.people_after(4), [0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_by_hand_retries_by_itself_only_on_request() {
+    let (world, id) = planning_a_retry().await;
+    world.fail(1, Reason::Dropped, 35).await;
+    let draft = world.retry(id, &[]).await.unwrap().record;
+    assert!(!draft.rules.retry_declined);
+    let (batches, mut settings) = (world.engine.batches(), draft.settings());
+    settings.rules.retry_declined = true;
+    batches.change(&draft, settings).await.unwrap();
+
+    // The cancel ends only the rule of the draft, which can still be sent.
+    world.command(id, BatchCommand::Cancel).await;
+    world.command(draft.id, BatchCommand::Start).await;
+    seconds(5).await;
+
+    let sent = world.batch(draft.id).await.record;
+    assert_eq!(world.people_after(4), [1]);
+    assert_eq!(
+        (sent.life.state, sent.retry_planned_at()),
+        (BatchState::Finished, None)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_from_the_barrier_log_ends_the_plan() {
+    let (world, id) = planning_a_retry().await;
+
+    world.engine.batches().follow_command(RunBatchCommand {
+        account: world.account,
+        id,
+        command: BatchCommand::Cancel,
+        after: world.batch(id).await.record.life.commands,
+        max_people: None,
+    });
+    seconds(1).await;
+
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_CANCELLED));
+}
+
+#[tokio::test(start_paused = true)]
+async fn campaign_says_why_its_automatic_retry_could_not_start() {
+    let (world, id) = planning_a_retry().await;
+    world.command(id, BatchCommand::Cancel).await;
+    // This retry is a day early, so its start is refused after the copy.
+    let plan = world.plan(id, &[], None).await.unwrap();
+    let mut retry = world.engine.batches().begin_retry(&plan).await.unwrap();
+    retry.order = Some(Box::new(Order {
+        start: Start::Wanted,
+        ..Order::retry()
+    }));
+    let write = store::BATCHES.row(world.account, retry.id).put(&retry);
+    world.store.write(vec![write]).await.unwrap();
+
+    world.batch(retry.id).await;
+    seconds(5).await;
+
+    let obstacle = world.retry_obstacle(id).await;
+    assert_eq!(obstacle.as_deref(), Some(code::RETRY_WAITS));
+}
+
+#[tokio::test(start_paused = true)]
+async fn scheduled_retry_by_hand_does_not_delay_the_plan() {
+    let (world, id) = planning_a_retry().await;
+    world.fail(1, Reason::Dropped, 35).await;
+    let start_at = Some(world.clock.now() + Duration::from_secs(2 * DAY));
+    let plan = world.plan(id, &[Ending::Code(35)], start_at).await.unwrap();
+    world.engine.batches().retry(&plan).await.unwrap();
+
+    fast_forward(DAY + 60).await;
+
+    assert_eq!(world.people_after(4), [0]);
 }
 
 #[tokio::test(start_paused = true)]

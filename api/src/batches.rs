@@ -163,6 +163,8 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
         }
         if command == BatchCommand::Cancel && view.record.life.state == BatchState::Finished {
             call.set_message("Planned retry cancelled");
+            let open = retry::not_cancelled(call, &view.record).await;
+            call.warn(open);
         }
         call.confirmed_by(&barrier);
 

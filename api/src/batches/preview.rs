@@ -21,6 +21,7 @@ use zajil_model::time::Timestamp;
 use super::clocks;
 use super::create::complete_batch;
 use super::results::estimate_cost;
+use super::retry::warning_of_rule;
 use super::view::show_time_zone_rows;
 use super::warnings::{
     beyond_estimates, closed_windows, of_forecast, united_states, used_daily_limit,
@@ -223,6 +224,12 @@ impl Trial {
         let forecast = preview.forecast(call.now()).await?;
         warnings.extend(of_forecast(preview.record(), forecast, call.now()));
         let eta = forecast.map(|forecast| forecast.ends_at);
+        if eta.is_some() {
+            // The earlier warning about the automatic retry knew only the start.
+            let of_rule = [code::AUTO_RETRY_COSTS, code::RETRY_AFTER_END];
+            warnings.retain(|warning| !of_rule.contains(&warning.code()));
+            warnings.extend(warning_of_rule(&preview.record().rules, eta, call.now()));
+        }
         warnings.extend(Box::pin(beyond_estimates(call, preview.record(), eta, 0)).await);
         let charges = preview.record().charges(&preview.countries);
         warnings.extend(united_states(&charges));

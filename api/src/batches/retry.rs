@@ -1,6 +1,6 @@
 //! Routes that send the failed rows of a batch again, or show which rows that would be.
 
-use zajil_actors::batch::{BatchView, RetryPlan, RetryRequest};
+use zajil_actors::batch::{BatchRecord, BatchView, RetryPlan, RetryRequest};
 use zajil_contract::batches::{
     BatchDetail, NewRetry, PreviewBatchRetry, RetryBatch, RetryOption, RetryPreview,
 };
@@ -76,14 +76,24 @@ pub(super) async fn options(api: &ApiState, view: &BatchView) -> (Vec<RetryOptio
 }
 
 /// Warns that a batch which retries by itself may cost more, or else that its end time comes first.
+/// `busy_until` is the expected end of its sending, or else its start.
 pub(super) fn warning_of_rule(
     rules: &BatchRules,
-    start_at: Option<Timestamp>,
+    busy_until: Option<Timestamp>,
     now: Timestamp,
 ) -> Option<Problem> {
-    let earliest_finish = start_at.map_or(now, |at| at.max(now));
+    let earliest_finish = busy_until.map_or(now, |at| at.max(now));
     let plan = AutoRetry::after_finish(rules, None, earliest_finish)?;
     Some(plan.obstacle().unwrap_or_else(problem::auto_retry_costs))
+}
+
+/// Warns of the retries that a cancel of the automatic retry has not stopped. A failed read gives no
+/// warning: it must not fail the request.
+pub(super) async fn not_cancelled(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
+    let mut attempts = api.batches().with_retries(record).await.unwrap_or_default();
+    attempts.retain(|attempt| !attempt.life.state.is_ended());
+    let ids = attempts.iter().map(|attempt| attempt.id);
+    ids.map(problem::retry_not_cancelled).collect()
 }
 
 /// Finds the rows of the batch `source` that a retry would send.
@@ -121,7 +131,9 @@ fn warnings(api: &ApiState, plan: &RetryPlan, source: BatchId) -> Vec<Problem> {
         .map(|(rows, until)| problem::retry_leaves_out(ApiTime(until), rows, source));
     let risk = plan.takes_unknown().then(problem::retry_may_repeat);
     let missing = plan.source.why_copy_ended();
+    let planned_at = plan.source.retry_planned_at();
     [
+        planned_at.map(|_| problem::auto_retry_planned()),
         missing,
         continued,
         risk,

@@ -69,13 +69,28 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         retry_of: record.retry_of.map(|retry| retry.batch.get()),
         not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
         retry_declined: record.rules.retry_declined,
-        planned_retry: record.auto_retry.as_ref().map(|plan| {
-            Box::new(PlannedRetry {
-                at: optional_time(record.retry_planned_at()),
-                obstacle: plan.obstacle().as_ref().map(Cause::from),
-            })
-        }),
+        planned_retry: show_planned_retry(record),
     }
+}
+
+fn show_planned_retry(record: &BatchRecord) -> Option<Box<PlannedRetry>> {
+    let plan = record.auto_retry.as_ref()?;
+    Some(Box::new(PlannedRetry {
+        at: optional_time(record.retry_planned_at()),
+        obstacle: plan.obstacle().as_ref().map(Cause::from),
+    }))
+}
+
+/// A first batch also shows the plans of its retries. After a failed read, it shows only its own:
+/// the request may have had its effect.
+async fn show_with_next_retry(api: &ApiState, view: &BatchView) -> BatchSummary {
+    let has_retries = view.record.retry_of.is_none() && !view.retries.is_empty();
+    let mut summary = show_batch_summary(&view.record);
+    if has_retries && let Ok(Some(holder)) = api.batches().holder_of_auto_retry(&view.record).await
+    {
+        summary.planned_retry = show_planned_retry(&holder);
+    }
+    summary
 }
 
 pub(crate) async fn show_batch_detail(
@@ -83,6 +98,7 @@ pub(crate) async fn show_batch_detail(
     view: &BatchView,
     missing: Vec<String>,
 ) -> BatchDetail {
+    let batch = Box::pin(show_with_next_retry(api, view)).await;
     let cost = cost_of(api, view.record.account, &view.results).await;
     let deleted_instances = deleted_instances(api, &view.record).await;
     let (retry_options, retryable_unknown) = super::retry::options(api, view).await;
@@ -107,7 +123,7 @@ pub(crate) async fn show_batch_detail(
     };
     let labels = ButtonLabels::of(&view.record.text);
     BatchDetail {
-        batch: show_batch_summary(&view.record),
+        batch,
         rows_received: view.progress.rows_received,
         taken: view.progress.without_withdrawn().accepted,
         excluded: view.progress.excluded,

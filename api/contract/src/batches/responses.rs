@@ -118,7 +118,8 @@ pub struct BatchSummary {
     /// Whether it retries the rows that Meta declines by itself.
     #[serde(default)]
     pub retry_declined: bool,
-    /// With `retry_declined`: set from the end of the batch until the retry is created.
+    /// With `retry_declined`: set from the end of the batch until the retry is created. Outside of
+    /// lists, a first batch also shows the plans of its retries here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned_retry: Option<Box<PlannedRetry>>,
     /// The groups and batches that it has taken as audiences.
@@ -148,7 +149,7 @@ pub struct BatchSummary {
     pub copy: Option<BatchCopy>,
 }
 
-/// The automatic retry of a finished batch. To cancel it, cancel that batch.
+/// The next automatic retry. To cancel it, cancel the batch that shows it.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PlannedRetry {
     /// When Zajil creates and starts the retry, if Meta has declined any rows. `null` if the retry

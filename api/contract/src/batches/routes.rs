@@ -134,7 +134,9 @@ routes! {
     /// Cancels a batch.
     ///
     /// It cannot be started again. After a 200 response, no further messages of the batch are sent.
-    /// A finished batch with a `planned_retry` stays finished, and only that retry is cancelled.
+    /// A finished batch stays finished, and its cancel succeeds only if it or one of its retries is
+    /// going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an
+    /// automatic retry ends all automatic retries that are not created yet.
     CancelBatch {
         cancel_batch: POST "/batches/{id}/cancel",
         access: KeyOrUser(Grant::SEND, Sender),

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::batches::drafts::GetDraft;
-use zajil_contract::batches::{BatchDetail, BatchWait, FailedRows, GetBatch, PlannedRetry};
+use zajil_contract::batches::{BatchDetail, BatchWait, FailedRows, GetBatch};
 use zajil_contract::overview::{CountedBatch, GetCampaign};
 use zajil_contract::route::encoded;
 use zajil_contract::stats::InstanceStats;
@@ -161,18 +161,6 @@ impl CampaignPage<'_> {
         let retries = self.retries.iter().filter(|_| self.is_merged);
         let ends = retries.map(|retry| retry.batch.ended_at);
         ends.fold(self.campaign.batch.ended_at, Option::max)
-    }
-
-    /// The automatic retries of the campaign and of its retries, each with the path of its commands.
-    fn planned_retries(&self) -> Vec<(String, &PlannedRetry)> {
-        let own = &self.campaign.batch;
-        let retries = self.retries.iter().map(|retry| &retry.batch);
-        let batches = std::iter::once(own).chain(retries.filter(|retry| retry.id != own.id));
-        let planned = batches.filter_map(|batch| {
-            let path = format!("/console/campaigns/{}", batch.id);
-            Some((path, batch.planned_retry.as_deref()?))
-        });
-        planned.collect()
     }
 
     /// The results that every campaign has, and then the other endings that this one has.

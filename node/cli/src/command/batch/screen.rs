@@ -98,7 +98,7 @@ pub(super) fn text_with_retry(campaign: &CampaignDetail, retry: &BatchDetail) ->
     let mut paragraphs = vec![text_with_note(first, Some(note)), heading];
     paragraphs.extend(delays(retry));
     let has_steps = |steps: &String| !steps.is_empty() && retry.template_change.is_none();
-    paragraphs.extend(Some(steps::text(retry, Some(String::new()))).filter(has_steps));
+    paragraphs.extend(Some(steps::of_retry(retry)).filter(has_steps));
     paragraphs.join("\n")
 }
 

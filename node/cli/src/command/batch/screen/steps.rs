@@ -6,6 +6,16 @@ use zajil_contract::words::{BatchState, PauseRule, PausedBy, Status};
 use crate::output::{shown, shown_time};
 
 pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
+    let note = note.or_else(|| attempts(detail));
+    with_notes(detail, planned_retry(detail), note)
+}
+
+/// The steps of a retry below its campaign, which has shown the plan and the attempts.
+pub(super) fn of_retry(detail: &BatchDetail) -> String {
+    with_notes(detail, None, None)
+}
+
+fn with_notes(detail: &BatchDetail, plan: Option<String>, note: Option<String>) -> String {
     let batch = &detail.batch;
     if let Some(why) = &batch.unconfirmed {
         return format!("{}\n", shown(why));
@@ -24,16 +34,11 @@ pub(super) fn text(detail: &BatchDetail, note: Option<String>) -> String {
              zajil campaign show {source}\n"
         );
     }
-    let others = [
-        copy(detail),
-        start(detail),
-        later(detail),
-        planned_retry(detail),
-        note.or_else(|| attempts(detail)),
-    ];
+    let others = [copy(detail), start(detail), later(detail), plan, note];
     let retries = detail
         .retry_options
         .iter()
+        .filter(|option| option.reason.is_some() || !is_left_to_plan(detail))
         .map(|option| retry(detail, option));
     others
         .into_iter()
@@ -155,6 +160,15 @@ fn planned_retry(detail: &BatchDetail) -> Option<String> {
     Some(format!(
         "{plan}\nTo cancel the automatic retry: zajil campaign cancel {id}\n"
     ))
+}
+
+/// Whether the automatic retry is going to take all rows that a retry takes by default.
+fn is_left_to_plan(detail: &BatchDetail) -> bool {
+    let planned = detail.batch.planned_retry.as_ref();
+    let mut failures = detail.failures.iter();
+    planned.is_some_and(|retry| retry.at.is_some())
+        && detail.by_status.of(&Status::Expired) == 0
+        && failures.all(|rows| !rows.retryable || rows.retry_wait_seconds.is_some())
 }
 
 fn attempts(detail: &BatchDetail) -> Option<String> {

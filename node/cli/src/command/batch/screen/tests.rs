@@ -108,6 +108,22 @@ fn each_kind_of_unsent_row_has_its_command() {
 }
 
 #[test]
+fn rows_of_a_planned_retry_get_no_command() {
+    for (wait, is_advised) in [(json!(86_400), false), (Value::Null, true)] {
+        let shown = screen(&json!({
+            "state": "finished", "planned_retry": {"at": TIME, "obstacle": null},
+            "retry_options": [{"reason": null, "rows": 2, "estimated": false}],
+            "failures": [{
+                "count": 2, "reason": "not_allowed", "message": "No.", "remedy": "",
+                "retryable": true, "retry_wait_seconds": wait,
+            }],
+        }));
+
+        assert_eq!(shown.contains("campaign retry 7"), is_advised, "{shown}");
+    }
+}
+
+#[test]
 fn rows_that_no_retry_would_take_get_no_command() {
     let shown = screen(&json!({"state": "cancelled", "by_status": {"cancelled": 75}}));
 

@@ -253,6 +253,11 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// Fills in the settings that follow from those that a user has given.
     fn complete(&self, _settings: &mut TransportSettings) {}
 
+    /// Returns a warning about settings that are valid, but probably not what the user means.
+    fn warning(&self, _settings: &TransportSettings) -> Option<Problem> {
+        None
+    }
+
     /// Checks the settings and secrets of an instance without using the network. Returns all
     /// invalid fields.
     fn check(&self, _settings: &TransportSettings, _secrets: &Secrets) -> Vec<FieldFault> {

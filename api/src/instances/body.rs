@@ -182,6 +182,9 @@ fn read_settings(
         report,
     )?;
     factory.complete(&mut settings);
+    if let Some(warning) = factory.warning(&settings) {
+        report.add_warning(warning);
+    }
     Some(settings)
 }
 

@@ -124,7 +124,7 @@ async fn check_fails_until_the_messaging_account_is_entered() -> Result<()> {
     create_with_whatsapp_account(&scenario).await;
 
     let before = failed_checks(&scenario, "split").await;
-    let repair = format!("number update split --option messaging_account_id={WABA_ID}");
+    let repair = format!("number update split --option waba_id={WABA_ID}");
     scenario.run_command(&repair, &[]).await?;
 
     assert!(before.contains(code::MESSAGING_ACCOUNT_DIFFERS), "{before}");

@@ -10,7 +10,7 @@ use zajil_transport::{
 
 use crate::accounts::Business;
 use crate::factory::CloudFactory;
-use crate::fields::{self, APP_SECRET, VERIFY_TOKEN};
+use crate::fields::{APP_SECRET, BUSINESS_ACCOUNT_ID, VERIFY_TOKEN};
 
 mod account;
 mod changes;
@@ -78,7 +78,7 @@ impl Callback for CloudFactory {
     fn on_events(&self, owner: AccountId, settings: &TransportSettings, events: &[TransportEvent]) {
         let business = || Business {
             owner,
-            id: fields::account(settings).unwrap_or_default().into(),
+            id: settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default().into(),
         };
         for event in events {
             match event {

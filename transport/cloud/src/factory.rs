@@ -10,7 +10,7 @@ use zajil_model::fault::CallbackNeed;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
 use zajil_tasks::{Tasks, boxed};
@@ -148,6 +148,10 @@ impl TransportFactory for CloudFactory {
         fields::complete(settings);
     }
 
+    fn warning(&self, settings: &TransportSettings) -> Option<Problem> {
+        fields::warning(settings)
+    }
+
     fn check(&self, settings: &TransportSettings, secrets: &Secrets) -> Vec<FieldFault> {
         fields::check(settings, secrets)
     }
@@ -178,7 +182,7 @@ impl TransportFactory for CloudFactory {
         let setting = |name| settings.get(name).map(Into::into);
         Some(CallbackRoute {
             app: setting(APP_ID)?,
-            account: fields::account(settings)?.into(),
+            account: setting(fields::BUSINESS_ACCOUNT_ID)?,
             number: setting(fields::PHONE_NUMBER_ID)?,
         })
     }

@@ -4,7 +4,7 @@ use http::{HeaderValue, Uri};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use zajil_model::hex::hex;
 use zajil_model::instance::TransportSettings;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::{Field, FieldFault, Secrets};
 
 use crate::graph::{Graph, bearer};
@@ -19,7 +19,7 @@ pub(crate) const LIMIT_ACCOUNT_ID: &str = "limit_waba_id";
 
 pub(crate) const APP_ID: &str = "app_id";
 
-/// Takes the place of `waba_id`, and is also named in each message.
+/// The account that each message names, so that Meta bills it.
 pub(crate) const MESSAGING_ACCOUNT_ID: &str = "messaging_account_id";
 
 /// Whether marketing templates go through the Marketing Messages API where Meta allows both routes.
@@ -79,7 +79,7 @@ pub const FIELDS: &[Field] = &[
         secret: false,
         required: false,
         max_length: MAX_ID,
-        about: "ID of the Messaging account to use and bill, if the number has several.",
+        about: "ID of the Messaging account to bill, if the number has several.",
     },
     Field {
         name: LIMIT_ACCOUNT_ID,
@@ -157,7 +157,7 @@ impl Access {
         Ok(Self {
             proof: secret.map(|secret| proof(token, secret)),
             number: settings.get(PHONE_NUMBER_ID).unwrap_or_default().into(),
-            account: account(settings).unwrap_or_default().into(),
+            account: settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default().into(),
             authorization: bearer(token).ok_or_else(malformed_token)?,
         })
     }
@@ -225,24 +225,20 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
     faults
 }
 
-/// Returns the account that has the number's templates and subscriptions.
-pub(crate) fn account(settings: &TransportSettings) -> Option<&str> {
-    billed_account(settings).or(settings.get(BUSINESS_ACCOUNT_ID))
-}
-
-pub(crate) fn billed_account(settings: &TransportSettings) -> Option<&str> {
-    settings
-        .get(MESSAGING_ACCOUNT_ID)
-        .filter(|id| !id.is_empty())
-}
-
-/// Lets either option name the account. Both are stored, because nodes of 0.6 need `waba_id`.
+/// Lets a user who has given only `messaging_account_id` do without `waba_id`.
 pub(crate) fn complete(settings: &mut TransportSettings) {
     if settings.get(BUSINESS_ACCOUNT_ID).is_none()
-        && let Some(id) = billed_account(settings).map(str::to_owned)
+        && let Some(id) = settings.get(MESSAGING_ACCOUNT_ID).map(str::to_owned)
     {
         settings.set(BUSINESS_ACCOUNT_ID, id);
     }
+}
+
+/// Warns if messages are billed to another account than the one whose templates Zajil reads.
+pub(crate) fn warning(settings: &TransportSettings) -> Option<Problem> {
+    let used = settings.get(BUSINESS_ACCOUNT_ID)?;
+    let billed = settings.get(MESSAGING_ACCOUNT_ID)?;
+    (used != billed).then(|| problem::billed_account_differs(used, billed))
 }
 
 pub(crate) fn is_on(settings: &TransportSettings, switch: &str) -> bool {
@@ -303,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn messaging_account_takes_the_place_of_waba_id() {
+    fn messaging_account_fills_only_a_missing_waba_id() {
         let mut alone = TransportSettings::default().with(MESSAGING_ACCOUNT_ID, "3");
         let mut both = alone.clone().with(BUSINESS_ACCOUNT_ID, "2");
 
@@ -311,8 +307,11 @@ mod tests {
         complete(&mut both);
 
         assert_eq!(alone.get(BUSINESS_ACCOUNT_ID), Some("3"));
-        assert_eq!(both.get(BUSINESS_ACCOUNT_ID), Some("2"));
-        assert_eq!(account(&both), Some("3"));
+        assert_eq!(warning(&alone), None);
+        assert_eq!(
+            warning(&both),
+            Some(problem::billed_account_differs("2", "3"))
+        );
     }
 
     #[test]

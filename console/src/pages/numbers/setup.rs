@@ -95,7 +95,7 @@ pub(crate) async fn replace_ids(visit: &Visit) -> Outcome {
     for (name, id) in visit.form.filled(&SETTINGS) {
         settings.insert(name.to_owned(), Some(id.to_owned()));
     }
-    // It takes the place of `waba_id`, and the form has one field for both.
+    // The form has one field for the account that is used, and the one that is billed.
     if let Some(id) = visit.form.optional("waba_id")
         && let Some(billed) = settings.get_mut("messaging_account_id")
     {

@@ -60,14 +60,11 @@ pub(super) async fn run(
     checks.extend(number.body.iter().flat_map(number::checks));
     checks.extend(number.refusal.as_deref().map(lookup_refused));
     let is_receiving = last_callback.is_some_and(|at| now.since(at) < RECEIVING_WITHIN);
-    // Of several Messaging accounts, the health may name another than the one that is billed.
-    let has_one_account = fields::billed_account(settings).is_none();
-    let body = number.body.as_deref().filter(|_| has_one_account);
     let of_account = number::check_account(&access.number, &numbers.unwrap_or_default());
-    checks.extend(
-        of_account
-            .or_else(|| number::check_messaging_account(&access.account, body?, is_receiving)),
-    );
+    checks.extend(of_account.or_else(|| {
+        let body = number.body.as_deref().unwrap_or_default();
+        number::check_messaging_account(&access.account, body, &token, last_callback.is_some())
+    }));
     let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
     checks.push(match (app, subscribed) {
         (None, _) => no_callbacks(),

@@ -9,6 +9,7 @@ use zajil_transport::Check;
 use super::diagnosis::{bad, good};
 use super::health::Health;
 use crate::json::{Items, Lenient, Scalar};
+use crate::token::Token;
 
 /// The last two are read only so that the check notices if Meta retires them.
 pub(super) const FIELDS: &str = "status,platform_type,quality_rating,health_status,\
@@ -52,24 +53,33 @@ pub(super) fn check_account(number: &str, list: &[u8]) -> Option<Check> {
     })
 }
 
-/// Notices the id of the WhatsApp account, for which Meta may accept a subscription that brings no
-/// callbacks. If callbacks arrive all the same, only changes of templates are at risk.
+/// Says if the id may be that of the WhatsApp account, for which Meta may accept a subscription
+/// that brings no callbacks. No read tells the two accounts apart, and Meta does not document which
+/// of them the health names. So only a callback settles it.
 pub(super) fn check_messaging_account(
     account: &str,
     number: &[u8],
-    is_receiving: bool,
+    token: &Token<'_>,
+    has_received: bool,
 ) -> Option<Check> {
-    let number: Value = serde_json::from_slice(number).ok()?;
+    let number: Value = serde_json::from_slice(number).unwrap_or_default();
     let named = accounts_in_health(&number);
-    let other = named.first().filter(|_| !named.contains(&account))?;
-    let finding = problem::messaging_account_differs(other);
-    Some(Check {
-        ok: is_receiving,
-        ..bad("waba_id", finding, problem::enter_messaging_account(other))
+    if let Some(other) = named.first().filter(|_| !named.contains(&account)) {
+        let finding = problem::messaging_account_differs(other);
+        return Some(Check {
+            ok: has_received,
+            ..bad("waba_id", finding, problem::enter_messaging_account(other))
+        });
+    }
+    // A token that names no account reaches all of its business.
+    let reaches_others = token.accounts().len() != 1;
+    (reaches_others && !has_received).then(|| Check {
+        remedy: Some(problem::confirm_account()),
+        ..good("waba_id", problem::account_unconfirmed())
     })
 }
 
-/// Returns the Messaging accounts that the `health_status` of a number names.
+/// Returns the accounts that the `health_status` of a number names.
 pub(super) fn accounts_in_health(number: &Value) -> Vec<&str> {
     let entities = number["health_status"]["entities"].as_array();
     let entities = entities.into_iter().flatten();

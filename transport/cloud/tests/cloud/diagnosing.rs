@@ -7,7 +7,7 @@ use zajil_model::problem;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{Check, TransportFactory};
 
-use crate::support::{NUMBER, SECRET, Server, TestClient, secrets, settings};
+use crate::support::{ACCOUNT, NUMBER, SECRET, Server, TestClient, secrets, settings};
 
 const OWN_URL: &str = "https://zajil.example/webhooks/cloud/900000000000001";
 
@@ -265,7 +265,7 @@ async fn number_of_another_business_account_fails() {
 #[tokio::test]
 async fn other_account_in_the_health_fails_until_callbacks_arrive() {
     let entity = json!({"entity_type": "WABA", "id": "42", "can_send_message": "AVAILABLE"});
-    for (silent_hours, ok) in [(None, false), (Some(1), true)] {
+    for (silent_hours, ok) in [(None, false), (Some(72), true)] {
         let checks = diagnosed(|meta| {
             meta.number["health_status"]["entities"][0] = entity.clone();
             meta.silent_hours = silent_hours;
@@ -276,4 +276,34 @@ async fn other_account_in_the_health_fails_until_callbacks_arrive() {
         assert_eq!(check.finding, problem::messaging_account_differs("42"));
         assert_eq!(check.ok, ok);
     }
+}
+
+#[tokio::test]
+async fn only_a_callback_confirms_one_of_two_accounts() {
+    let grant = json!({"scope": "whatsapp_business_management", "target_ids": [ACCOUNT, "42"]});
+    let entity = json!({"entity_type": "WABA", "id": ACCOUNT, "can_send_message": "AVAILABLE"});
+    for (silent_hours, doubt) in [
+        (None, Some(problem::account_unconfirmed())),
+        (Some(72), None),
+    ] {
+        let checks = diagnosed(|meta| {
+            meta.token["data"]["granular_scopes"] = json!([grant]);
+            meta.number["health_status"]["entities"][0] = entity.clone();
+            meta.silent_hours = silent_hours;
+        })
+        .await;
+
+        let check = checks.into_iter().find(|check| &*check.name == "waba_id");
+        assert_eq!(check.map(|check| check.finding), doubt);
+    }
+}
+
+#[tokio::test]
+async fn billed_account_does_not_move_the_callbacks() {
+    let settings = settings(NUMBER).with("messaging_account_id", "42");
+    let client = TestClient::new("http://127.0.0.1:1");
+
+    let route = client.factory.callback_route(&settings).unwrap();
+
+    assert_eq!(&*route.account, ACCOUNT);
 }

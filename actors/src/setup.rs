@@ -115,8 +115,8 @@ impl Setups {
         task.await.map_err(|_| EngineError::OutcomeUnknown)?
     }
 
-    /// Checks whether an instance can send and receive, and updates its warnings. If its app is not
-    /// subscribed, this tries again, because only the attempt shows why the channel refuses.
+    /// Checks whether an instance can send and receive, and updates its warnings. Changes nothing
+    /// at the channel, where somebody may have ended the subscription on purpose.
     ///
     /// # Errors
     /// The channel has no checks, or the secrets of the instance cannot be decrypted.
@@ -124,10 +124,8 @@ impl Setups {
     pub async fn check(&self, instance: &Arc<Instance>) -> Result<Vec<Check>, ChannelError> {
         let mut checks = self.management.check_instance(instance).await?;
         if checks.iter().any(findings::lacks_subscription) {
-            match self.management.subscribe(instance).await {
-                Ok(()) => checks = self.management.check_instance(instance).await?,
-                Err(error) => findings::explain_subscription(&mut checks, &error),
-            }
+            let warnings = self.directory.channel_warnings(instance).await?;
+            findings::explain_subscription(&mut checks, findings::stored_refusal(&warnings));
         }
         self.record(instance, Findings::of(&checks)).await;
         Ok(checks)
@@ -199,7 +197,7 @@ impl Setups {
             (checks, of_contents) = (checked.unwrap_or_default(), read);
         }
         if let Err(error) = &subscribed {
-            findings::explain_subscription(&mut checks, error);
+            findings::explain_subscription(&mut checks, findings::refusal(error));
         }
         warnings.extend(
             checks

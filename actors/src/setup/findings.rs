@@ -66,12 +66,20 @@ pub(super) fn lacks_subscription(check: &Check) -> bool {
 }
 
 /// Puts the channel's own reason in the place of the finding that the app is not subscribed.
-pub(super) fn explain_subscription(checks: &mut [Check], error: &ChannelError) {
+pub(super) fn explain_subscription(checks: &mut [Check], refusal: Option<Problem>) {
     let unsubscribed = checks.iter_mut().find(|check| lacks_subscription(check));
-    if let Some((check, refusal)) = unsubscribed.zip(refusal(error)) {
+    if let Some((check, refusal)) = unsubscribed.zip(refusal) {
+        let (repair, repeat) = (problem::compare_business_id(), problem::save_token_of_app());
         check.finding = refusal;
-        check.remedy = Some(problem::compare_business_id());
+        check.remedy = Some(problem::followed_by(repair, repeat));
     }
+}
+
+/// Returns the refusal of a subscription that the last setup has left in a warning.
+pub(super) fn stored_refusal(warnings: &[ChannelWarning]) -> Option<Problem> {
+    let mut stored = warnings.iter().map(ChannelWarning::problem);
+    let refusal = stored.find(|stored| stored.code() == code::SUBSCRIPTION_REFUSED)?;
+    Some(problem::subscription_refused(refusal.value("quote")?))
 }
 
 /// Returns the problem of a subscription that has failed. `None` if the channel has not responded.
@@ -138,6 +146,19 @@ mod tests {
             findings.callbacks,
             Verdict::Faulty(text) if text.code() == code::APP_SECRET_WRONG
         ));
+    }
+
+    #[test]
+    fn refusal_is_read_back_from_its_warning() {
+        let refusal = problem::subscription_refused("Permissions error");
+        let mut checks = [check("webhook", false, problem::callbacks_broken("No app"))];
+        checks[0].remedy = Some(problem::save_token_of_app());
+        explain_subscription(&mut checks, Some(refusal.clone()));
+        let at = zajil_model::time::Timestamp::from_seconds(1_800_000_000);
+
+        let stored = ChannelWarning::new(WarningKind::CallbacksMissing, &warning(&checks[0]), at);
+
+        assert_eq!(stored_refusal(&[stored]), Some(refusal));
     }
 
     #[test]

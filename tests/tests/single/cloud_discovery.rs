@@ -135,7 +135,7 @@ async fn check_fails_until_the_messaging_account_is_entered() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn check_subscribes_a_number_that_has_only_messaging_account_id() -> Result<()> {
+async fn check_reports_a_lost_subscription_without_renewing_it() -> Result<()> {
     let scenario = start(json!({})).await?;
     let mut request = instance_request("billed", &phone_number_id(1));
     let settings = &mut request["transport_settings"];
@@ -148,6 +148,8 @@ async fn check_subscribes_a_number_that_has_only_messaging_account_id() -> Resul
 
     let failed = failed_checks(&scenario, "billed").await;
 
-    assert_eq!(failed, "");
+    assert!(failed.contains(code::REPLACE_TOKEN), "{failed}");
+    let subscribed = cloud_api.call(Method::GET, &apps, &json!({})).await;
+    assert_eq!(subscribed["data"], json!([]));
     Ok(())
 }

@@ -1,9 +1,8 @@
 //! Finds the numbers that an access token reaches, each with its Messaging account.
 //!
 //! A number has two accounts. The Messaging account has the templates and the subscriptions, but the
-//! WhatsApp account lists the number too, and Meta sometimes answers every read of it. What tells
-//! them apart is the number's `health_status`, which names the Messaging account. Only reads are
-//! sent.
+//! WhatsApp account lists the number too, and Meta sometimes answers every read of it. So an account
+//! is [ruled out](probe) only by Meta's refusal. The search changes nothing at Meta.
 
 use std::collections::BTreeSet;
 
@@ -22,8 +21,9 @@ use crate::outcome::PROOF;
 use crate::token::{self, Token};
 
 mod choice;
+mod probe;
 
-/// Each account takes two requests. A business has a few, and a provider names the one it wants.
+/// Each account takes up to three requests. A business has a few, and a provider names the one it wants.
 const MAX_ACCOUNTS: usize = 50;
 
 /// With Meta's usual second for a request, all accounts are read in about ten seconds.
@@ -53,11 +53,12 @@ pub(super) async fn run(
         }
         settings.set(APP_ID, app);
     }
-    let accounts = find_accounts(graph, &access, &token).await?;
+    let (accounts, has_more) = find_accounts(graph, &access, &token).await?;
     let reads = accounts.iter().take(MAX_ACCOUNTS);
     let reads = Vec::from_iter(reads.map(|account| read_numbers(graph, &access, account)));
-    let lists = zajil_tasks::join_some_at_a_time(reads, ACCOUNTS_AT_ONCE).await;
-    choice::summarize(&accounts, &lists, &settings)
+    let mut lists = zajil_tasks::join_some_at_a_time(reads, ACCOUNTS_AT_ONCE).await;
+    probe::rule_out(graph, &access, &accounts, &mut lists).await;
+    choice::summarize(&accounts, &lists, has_more, &settings)
 }
 
 /// Turns `appsecret_proof` on if the app asks for it.
@@ -99,18 +100,19 @@ fn in_request(fault: FieldFault) -> Problem {
 }
 
 /// Returns the account that the user has named, or else those of the token. A token that may use
-/// all accounts of its business names none, so they are then looked up through its user.
+/// all accounts of its business names none, so they are then looked up through its user. The flag
+/// says whether Meta has further pages of them.
 async fn find_accounts(
     graph: &Graph,
     access: &Access,
     token: &Token<'_>,
-) -> Result<BTreeSet<String>, ManagementError> {
+) -> Result<(BTreeSet<String>, bool), ManagementError> {
     if !access.account.is_empty() {
-        return Ok(BTreeSet::from([String::from(&*access.account)]));
+        return Ok((BTreeSet::from([String::from(&*access.account)]), false));
     }
     let mut accounts = token.accounts();
     if !accounts.is_empty() {
-        return Ok(accounts);
+        return Ok((accounts, false));
     }
     let of_business = "owned_whatsapp_business_accounts,client_whatsapp_business_accounts";
     let businesses = format!("me/businesses?fields={of_business}");
@@ -121,9 +123,10 @@ async fn find_accounts(
     for business in items(&businesses) {
         lists.extend(of_business.split(',').map(|list| &business[list]));
     }
+    let has_more = has_next_page(&businesses) || lists.iter().copied().any(has_next_page);
     let listed = lists.into_iter().flat_map(items).filter_map(id_of);
     accounts.extend(listed.map(str::to_owned));
-    Ok(accounts)
+    Ok((accounts, has_more))
 }
 
 /// Meta refuses these lists to a token without the permission `business_management`.
@@ -151,11 +154,21 @@ async fn read_numbers(graph: &Graph, access: &Access, account: &str) -> Result<V
 }
 
 async fn read(graph: &Graph, access: &Access, path: &str) -> Result<Value, FailedRead> {
+    call(graph, access, Method::GET, path, Vec::new()).await
+}
+
+async fn call(
+    graph: &Graph,
+    access: &Access,
+    method: Method,
+    path: &str,
+    body: Vec<u8>,
+) -> Result<Value, FailedRead> {
     let uri = access.uri(graph, path).ok_or_else(|| FailedRead {
         error: refused("invalid settings".to_owned()),
         is_whatsapp_account: false,
     })?;
-    let request = request(Method::GET, uri, access.authorization.clone(), Vec::new());
+    let request = request(method, uri, access.authorization.clone(), body);
     let reply = graph.call(request, MAX_LIST_BYTES).await;
     let is_whatsapp_account = matches!(&reply, Ok(reply) if is_about_whatsapp_account(&reply.body));
     let body = answer(reply).map_err(|error| FailedRead {
@@ -167,6 +180,10 @@ async fn read(graph: &Graph, access: &Access, path: &str) -> Result<Value, Faile
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list["data"].as_array().into_iter().flatten()
+}
+
+fn has_next_page(list: &Value) -> bool {
+    !list["paging"]["next"].is_null()
 }
 
 fn id_of(object: &Value) -> Option<&str> {

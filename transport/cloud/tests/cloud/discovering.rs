@@ -10,7 +10,8 @@ use crate::support::{Server, TestClient, secrets};
 const WHATSAPP: &str = "41";
 const MESSAGING: &str = "42";
 
-/// Searches with a token of these accounts. `meta` gives the response to each path.
+/// Searches with a token of these accounts. `meta` gives the response to each path, or
+/// null for a timeout.
 async fn search(
     accounts: &[&str],
     settings: TransportSettings,
@@ -28,7 +29,12 @@ async fn search(
             found = &mut discovery => return found,
             request = server.read() => {
                 let body = meta(&request.path).to_string();
-                request.answer(200, &body);
+                request.answer(if body == "null" { 504 } else { 200 }, &body);
+            }
+            request = server.sent() => {
+                assert_eq!(request.body["name"], "", "the search must create nothing");
+                let body = meta(&request.path).to_string();
+                request.answer(400, &body);
             }
         }
     }
@@ -62,16 +68,68 @@ fn warnings(discovery: &Discovery) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn number_gets_the_account_that_its_health_names() {
+async fn messaging_account_is_chosen_whatever_the_health_names() {
+    for named in [Some(MESSAGING), Some(WHATSAPP), None] {
+        let found = discovered(&[WHATSAPP, MESSAGING], |path| {
+            if path.ends_with("/41/message_templates") {
+                refusal(2_388_339)
+            } else if path.ends_with("/message_templates") {
+                refusal(0)
+            } else {
+                number_of(named)
+            }
+        });
+
+        let found = found.await;
+        let settings = TransportSettings::default()
+            .with("app_id", "9")
+            .with("phone_number_id", "7")
+            .with("waba_id", MESSAGING);
+        assert_eq!((found.numbers.len(), found.warnings.len()), (1, 0));
+        assert_eq!(found.numbers[0].phone, "+966501234567");
+        assert_eq!(found.numbers[0].settings, settings);
+    }
+}
+
+#[tokio::test]
+async fn user_chooses_if_meta_rules_out_no_account() {
     let found = discovered(&[WHATSAPP, MESSAGING], |_| number_of(Some(MESSAGING))).await;
 
-    let settings = TransportSettings::default()
-        .with("app_id", "9")
-        .with("phone_number_id", "7")
-        .with("waba_id", MESSAGING);
-    assert_eq!((found.numbers.len(), found.warnings.len()), (1, 0));
-    assert_eq!(found.numbers[0].phone, "+966501234567");
-    assert_eq!(found.numbers[0].settings, settings);
+    assert_eq!(setting(&found, "waba_id"), [MESSAGING, WHATSAPP]);
+    assert_eq!(warnings(&found), [code::SEVERAL_ACCOUNTS]);
+}
+
+#[tokio::test]
+async fn silent_account_fails_the_search_only_if_alone() {
+    let meta = |path: &str| {
+        if path.contains("/43/") {
+            Value::Null
+        } else {
+            number_of(Some(MESSAGING))
+        }
+    };
+
+    let both = discovered(&[MESSAGING, "43"], meta).await;
+    let alone = search(&["43"], TransportSettings::default(), meta).await;
+
+    assert_eq!(setting(&both, "waba_id"), [MESSAGING]);
+    assert_eq!(warnings(&both), [code::ACCOUNT_SKIPPED]);
+    assert!(alone.is_err());
+}
+
+#[tokio::test]
+async fn further_page_of_accounts_is_warned_of() {
+    let found = discovered(&[], |path| {
+        if path.contains("/me/assigned") {
+            json!({"data": [{"id": MESSAGING}], "paging": {"next": "more"}})
+        } else if path.contains("/me/") {
+            refusal(0)
+        } else {
+            number_of(Some(MESSAGING))
+        }
+    });
+
+    assert_eq!(warnings(&found.await), [code::NUMBERS_CUT]);
 }
 
 #[tokio::test]
@@ -108,10 +166,8 @@ async fn user_chooses_the_account_if_meta_shows_no_health() {
     });
 
     let found = found.await;
-    assert_eq!(
-        setting(&found, "messaging_account_id"),
-        [WHATSAPP, MESSAGING]
-    );
+    assert_eq!(setting(&found, "waba_id"), [WHATSAPP, MESSAGING]);
+    assert_eq!(setting(&found, "messaging_account_id"), [""; 0]);
     assert_eq!(warnings(&found), [code::SEVERAL_ACCOUNTS]);
 }
 

@@ -7,7 +7,7 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::problem::{self, Problem};
 use zajil_transport::{Discovery, FoundNumber, ManagementError};
 
-use super::{FailedRead, id_of, items};
+use super::{FailedRead, has_next_page, id_of, items};
 use crate::fields::{BUSINESS_ACCOUNT_ID, MESSAGING_ACCOUNT_ID, PHONE_NUMBER_ID};
 use crate::management::number::accounts_in_health;
 
@@ -17,26 +17,29 @@ struct Listing<'a> {
     number: &'a Value,
 }
 
-/// `lists` has the numbers of the first of the `accounts`.
+/// `lists` has the numbers of the first of the `accounts`, of which Meta may have more.
 pub(super) fn summarize(
     accounts: &BTreeSet<String>,
     lists: &[Result<Value, FailedRead>],
+    has_more: bool,
     settings: &TransportSettings,
 ) -> Result<Discovery, Problem> {
     let mut discovery = Discovery::default();
     let mut listings = BTreeMap::<&str, Vec<Listing<'_>>>::new();
-    let mut is_cut = accounts.len() > lists.len();
+    let mut is_cut = has_more || accounts.len() > lists.len();
     let has_usable = lists.iter().any(Result::is_ok);
     for (account, list) in accounts.iter().zip(lists) {
         match list {
             Ok(list) => {
-                is_cut |= !list["paging"]["next"].is_null();
+                is_cut |= has_next_page(list);
                 for (id, number) in items(list).filter_map(|one| Some((id_of(one)?, one))) {
                     let listing = Listing { account, number };
                     listings.entry(id).or_default().push(listing);
                 }
             }
-            Err(failed) if matches!(failed.error, ManagementError::Unreachable(_)) => {
+            Err(failed)
+                if !has_usable && matches!(failed.error, ManagementError::Unreachable(_)) =>
+            {
                 return Err(failed.error.clone().into());
             }
             // This refusal is expected, and matters only if no Messaging account was found.
@@ -53,7 +56,7 @@ pub(super) fn summarize(
             .is_none_or(|given| given == *id)
     });
     for (id, listings) in &listings {
-        offer(id, listings, settings, &mut discovery);
+        offer(id, listings, accounts, settings, &mut discovery);
     }
     let warnings = &mut discovery.warnings;
     warnings.extend(is_cut.then(problem::numbers_cut));
@@ -61,11 +64,12 @@ pub(super) fn summarize(
     Ok(discovery)
 }
 
-/// Adds a number with the account that its health names. Without that evidence, the user gets each
-/// account that lists the number, and a warning if there is a reason to doubt.
+/// Adds a number once for each account that lists it and is not ruled out, with a warning if there
+/// is a reason to doubt.
 fn offer(
     id: &str,
     listings: &[Listing<'_>],
+    searched: &BTreeSet<String>,
     settings: &TransportSettings,
     discovery: &mut Discovery,
 ) {
@@ -75,22 +79,23 @@ fn offer(
     let written = first.number["display_phone_number"].as_str();
     let mut phone = String::from("+");
     phone.extend(written.unwrap_or_default().matches(char::is_numeric));
-    let mut offered = Vec::from_iter(listings.iter().filter(|listing| listing.is_in_health()));
-    if offered.is_empty() {
-        offered.extend(listings);
-        let named = accounts_in_health(first.number).into_iter().next();
-        let warning = named.map(|account| problem::account_unreached(&phone, account));
+    let named = accounts_in_health(first.number);
+    if !named.iter().any(|account| searched.contains(*account)) {
+        let warning = named
+            .first()
+            .map(|account| problem::account_unreached(&phone, account));
         discovery.warnings.extend(warning);
     }
-    let is_ambiguous = offered.len() > 1;
-    if is_ambiguous {
+    if listings.len() > 1 {
         discovery.warnings.push(problem::several_accounts(&phone));
     }
+    let mut offered = Vec::from_iter(listings);
+    offered.sort_by_key(|listing| !named.contains(&listing.account));
     for listing in offered {
         let mut settings = settings.clone().with(PHONE_NUMBER_ID, id);
         settings.set(BUSINESS_ACCOUNT_ID, listing.account);
-        if is_ambiguous {
-            // Meta must then be told in each message which account to bill.
+        if named.len() > 1 && listings.len() > 1 {
+            // Of several Messaging accounts, each message must name the one to bill.
             settings.set(MESSAGING_ACCOUNT_ID, listing.account);
         }
         let name = listing.number["verified_name"].as_str();
@@ -99,11 +104,5 @@ fn offer(
             name: name.unwrap_or_default().to_owned(),
             settings,
         });
-    }
-}
-
-impl Listing<'_> {
-    fn is_in_health(&self) -> bool {
-        accounts_in_health(self.number).contains(&self.account)
     }
 }

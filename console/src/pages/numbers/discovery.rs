@@ -32,10 +32,18 @@ pub(super) async fn find(visit: &Visit) -> Outcome {
         .transport_settings(visit.form.filled(&IDS))
         .secrets(visit.form.filled(&SECRETS));
     let reply = visit.api().call(DiscoverNumbers::call(credentials)).await?;
-    let field = Field::new(FOUND, visit.translate("Number")).hint(visit.translate(
+    let mut field = Field::new(FOUND, visit.translate("Number")).hint(visit.translate(
         "If a number is missing, assign its WhatsApp account and its Messaging account to the system user.",
     ));
-    let field = reply.data.iter().fold(field, add_option);
+    for number in &reply.data {
+        let value = Serializer::new(String::new())
+            .extend_pairs(&number.transport_settings)
+            .finish();
+        if value == visit.form.text(FOUND) {
+            field = field.value(&value);
+        }
+        field = field.option(value, label(number, &reply.data));
+    }
     visit.render(&Choice {
         visit,
         numbers: (!reply.data.is_empty()).then_some(field),
@@ -43,17 +51,15 @@ pub(super) async fn find(visit: &Visit) -> Outcome {
     })
 }
 
-fn add_option(field: Field, number: &DiscoveredNumber) -> Field {
-    let settings = &number.transport_settings;
-    let value = Serializer::new(String::new())
-        .extend_pairs(settings)
-        .finish();
+fn label(number: &DiscoveredNumber, all: &[DiscoveredNumber]) -> String {
     // These marks keep the plus in front of the digits in Arabic.
     let phone = format!("\u{2066}{}\u{2069}", number.phone_number);
-    let mut label = format!("{phone} · {}", number.display_name);
-    // It is set for a number that is listed once for each of its accounts.
-    if let Some(account) = settings.get("messaging_account_id") {
-        label += &format!(" · {account}");
+    let label = format!("{phone} · {}", number.display_name);
+    let mut same = all
+        .iter()
+        .filter(|other| other.phone_number == number.phone_number);
+    match number.transport_settings.get("waba_id") {
+        Some(account) if same.nth(1).is_some() => format!("{label} · {account}"),
+        _ => label,
     }
-    field.option(value, label)
 }

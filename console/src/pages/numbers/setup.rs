@@ -50,15 +50,18 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
     })
 }
 
-/// A number of the Cloud API whose ids are not all typed is chosen from a list first.
+/// A number of the Cloud API whose ids are not all typed is chosen from a list first, which
+/// is read again if a typed id contradicts the choice.
 pub(crate) async fn create(visit: &Visit) -> Outcome {
     let form = &visit.form;
     let is_typed = IDS.iter().all(|name| form.has(name));
     let needs_choice = form.text("transport") == CLOUD && !is_typed;
-    if form.has("find") || (needs_choice && !form.has(FOUND)) {
+    let chosen = Form::parse(form.text(FOUND).as_bytes());
+    let fits = |name: &&str| form.optional(name).is_none_or(|id| id == chosen.text(name));
+    let is_chosen = form.has(FOUND) && IDS.iter().all(fits);
+    if form.has("find") || (needs_choice && !is_chosen) {
         return discovery::find(visit).await;
     }
-    let chosen = Form::parse(form.text(FOUND).as_bytes());
     let settings = if needs_choice {
         chosen.filled(&FOUND_SETTINGS)
     } else {

@@ -124,7 +124,8 @@ impl Setups {
     pub async fn check(&self, instance: &Arc<Instance>) -> Result<Vec<Check>, ChannelError> {
         let mut checks = self.management.check_instance(instance).await?;
         if checks.iter().any(findings::lacks_subscription) {
-            let warnings = self.directory.channel_warnings(instance).await?;
+            let warnings = self.directory.channel_warnings(instance).await;
+            let warnings = warnings.map_err(EngineError::from)?;
             findings::explain_subscription(&mut checks, findings::stored_refusal(&warnings));
         }
         self.record(instance, Findings::of(&checks)).await;

@@ -254,7 +254,7 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     fn complete(&self, _settings: &mut TransportSettings) {}
 
     /// Returns a warning about settings that are valid, but probably not what the user means.
-    fn warning(&self, _settings: &TransportSettings) -> Option<Problem> {
+    fn settings_warning(&self, _settings: &TransportSettings) -> Option<Problem> {
         None
     }
 

@@ -115,10 +115,13 @@ impl Callbacks {
             verified = self.verify(post, Lifetime::SETTINGS).await?;
         }
         let dispatched = verified.dispatch(notices);
-        if dispatched.unknown == 0 || verified.app.read_at > post.arrived {
+        let is_for_business = notices.iter().any(|notice| notice.number.is_none());
+        let may_miss_instance = dispatched.unknown > 0 || is_for_business;
+        if !may_miss_instance || verified.app.read_at > post.arrived {
             return Ok(dispatched);
         }
         // The instance may be new, so only a read that began after the post may drop its events.
+        // Those of a whole business would reach its older instances, and so not count as unknown.
         let interval = Duration::from_millis(verified.app.routes.len() as u64);
         let interval = interval.clamp(MIN_READ_INTERVAL, MAX_READ_INTERVAL);
         let passed = post.arrived.since(Mono::from_nanos(0)).as_nanos() % interval.as_nanos();

@@ -182,7 +182,7 @@ fn read_settings(
         report,
     )?;
     factory.complete(&mut settings);
-    if let Some(warning) = factory.warning(&settings) {
+    if let Some(warning) = factory.settings_warning(&settings) {
         report.add_warning(warning);
     }
     Some(settings)

@@ -93,6 +93,29 @@ async fn flagged_number_is_the_only_one_with_a_warning() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn number_that_was_just_added_gets_its_warning() -> Result<()> {
+    let mut scenario = CloudScenario::start_default().await?;
+    let flagged = |number: u32| {
+        let value = json!({ "event": "FLAGGED", "display_phone_number": display_number(number) });
+        callback_of(&[json!({ "field": "phone_number_quality_update", "value": value })])
+    };
+    // The node now knows the app with one number.
+    post_twice(&scenario, &flagged(0)).await;
+    let (operator, account) = (&scenario.operator, scenario.account.id);
+    let cloud_api = &mut scenario.cloud_api;
+    let second = cloud_api
+        .create_instance(operator, account, Pace::new(70.0, 10))
+        .await;
+
+    post_twice(&scenario, &flagged(1)).await;
+
+    let path = format!("/instances/{second}");
+    let shown = scenario.customer.must_get(&path).await;
+    assert_eq!(shown["channel_warnings"][0]["kind"], "number_quality");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn falling_quality_shows_on_the_template_and_in_the_feed() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
 

@@ -1,6 +1,7 @@
 //! Callbacks from Meta: verification of the URL and of signatures, and parsing of the events.
 
 use ring::hmac::{self, HMAC_SHA256, Key};
+use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::AccountId;
 use zajil_model::instance::TransportSettings;
@@ -10,7 +11,7 @@ use zajil_transport::{
 
 use crate::accounts::Business;
 use crate::factory::CloudFactory;
-use crate::fields::{APP_SECRET, BUSINESS_ACCOUNT_ID, VERIFY_TOKEN};
+use crate::fields::{APP_SECRET, BUSINESS_ACCOUNT_ID, PHONE_NUMBER_ID, VERIFY_TOKEN};
 
 mod account;
 mod changes;
@@ -80,10 +81,17 @@ impl Callback for CloudFactory {
             owner,
             id: settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default().into(),
         };
+        // The rating of the numbers may have changed, too, but callbacks do not contain it.
+        let read_again = || {
+            let number = settings.get(PHONE_NUMBER_ID).unwrap_or_default();
+            self.shared.numbers.changed(owner, number);
+        };
         for event in events {
             match event {
-                // The rating of the numbers may have changed, too, but callbacks do not contain it.
-                TransportEvent::Quality(_) => self.shared.numbers.changed(&business()),
+                TransportEvent::Quality(_) => read_again(),
+                TransportEvent::Warned(warning) if warning.kind == WarningKind::NumberQuality => {
+                    read_again();
+                }
                 TransportEvent::Session(SessionEvent::Lifted {
                     scope: HoldScope::Account,
                     ..

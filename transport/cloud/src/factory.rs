@@ -148,7 +148,7 @@ impl TransportFactory for CloudFactory {
         fields::complete(settings);
     }
 
-    fn warning(&self, settings: &TransportSettings) -> Option<Problem> {
+    fn settings_warning(&self, settings: &TransportSettings) -> Option<Problem> {
         fields::warning(settings)
     }
 

@@ -374,7 +374,7 @@ impl Instance {
 
     /// Queues the instance for reading its profile (quality and limits) if the last read is too
     /// old.
-    fn refresh_profile(self: &Arc<Self>) {
+    pub(crate) fn refresh_profile(self: &Arc<Self>) {
         let is_due = self.number.is_due(self.shared.clock.mono());
         if is_due && !self.is_queued.swap(true, Ordering::Relaxed) {
             Numbers::enqueue(&self.shared, Arc::downgrade(self));

@@ -134,12 +134,16 @@ impl Numbers {
         number
     }
 
-    /// Marks the profiles of an account as due after Meta reported a change.
-    pub(crate) fn changed(&self, account: &Business) {
-        for number in self.by_id.lock().values() {
-            if number.account == *account {
-                number.due.store(0, Ordering::Relaxed);
-            }
+    /// Has the profile of a number read after Meta reported a change: now, or when its instance is
+    /// opened.
+    pub(crate) fn changed(&self, owner: AccountId, id: &str) {
+        let key: NumberKey = (owner, id.into());
+        let Some(number) = self.by_id.lock().get(&key).cloned() else {
+            return;
+        };
+        number.due.store(0, Ordering::Relaxed);
+        if let Some(instance) = number.last_opened() {
+            instance.refresh_profile();
         }
     }
 

@@ -99,8 +99,7 @@ pub struct TransportSettings {
     /// `true` if marketing templates go through Meta's Marketing Messages API even before Meta
     /// requires it.
     pub marketing_messages: Option<String>,
-    /// Meta's id of the Messaging account that every message is billed to. It takes the place of
-    /// `waba_id`.
+    /// Meta's id of the Messaging account that every message is billed to.
     pub messaging_account_id: Option<String>,
     /// The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.
     pub limit_waba_id: Option<String>,

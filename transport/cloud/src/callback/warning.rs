@@ -95,9 +95,11 @@ pub(super) fn read(
 }
 
 /// Returns the number that a change is about. Meta also adds `phone_number` to bans and violations,
-/// although they affect the whole account.
+/// although they affect the whole account. Only the quality of calls is judged for each number.
 fn named_phone(event: &str, change: &Value) -> Option<Phone> {
+    let violation = word(&change["violation_info"]["violation_type"]);
     let member = match event {
+        "ACCOUNT_VIOLATION" if violation.ends_with("CALLING_QUALITY") => "phone_number",
         "PHONE_NUMBER_REMOVED" => "phone_number",
         _ => "display_phone_number",
     };

@@ -65,6 +65,18 @@ fn warning_keeps_the_number_that_it_is_about() {
 }
 
 #[test]
+fn violation_of_calling_quality_belongs_to_its_number() {
+    let change = json!({
+        "event": "ACCOUNT_VIOLATION", "phone_number": "12025550100",
+        "violation_info": { "violation_type": "LOW_USER_INITIATED_CALLING_QUALITY" },
+    });
+
+    let phone = warning(&change).unwrap().phone;
+
+    assert_eq!(phone, Phone::parse("+12025550100").ok());
+}
+
+#[test]
 fn good_news_raises_no_warning_and_its_opposite_does() {
     let name = |decision: &str| json!({ "decision": decision, "requested_verified_name": "Shop" });
     let flow = |status: &str| json!({ "event": "FLOW_STATUS_CHANGE", "new_status": status });

@@ -71,6 +71,28 @@ async fn command_connects_a_number_by_its_phone_number() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn command_names_a_missing_token_and_a_connected_number() -> Result<()> {
+    let scenario = start(json!({})).await?;
+    let create = "number create again --transport cloud";
+    let phone = format!("+{}", display_number(0));
+
+    let bare = scenario.run_command(create, &[]).await;
+    let with_secrets = format!("{create} {SECRETS}");
+    let twice = scenario
+        .run_command(&with_secrets, &["--phone", &phone])
+        .await;
+
+    let bare = bare.expect_err("a token is needed").to_string();
+    assert!(
+        bare.contains("access_token") && !bare.contains("waba_id"),
+        "{bare}"
+    );
+    let twice = twice.expect_err("the number is connected").to_string();
+    assert!(twice.contains("cloud-0"), "{twice}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn search_names_missing_secrets_and_turns_the_proof_on() -> Result<()> {
     let scenario = start(json!({ "whatsapp_account": "closed", "requires_proof": true })).await?;
     let path = "/channel-numbers/discover";

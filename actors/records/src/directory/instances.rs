@@ -126,14 +126,6 @@ fn secrets_fault(error: &SecretsError) -> DirectoryError {
     DirectoryError::Field(problem::secrets_not_stored(error).at("secrets"))
 }
 
-/// Error for a name or a phone number that another instance of the account uses.
-fn taken(conflict: &RowKey) -> DirectoryError {
-    if NAMES.matches(conflict) {
-        return already_taken("instance_name");
-    }
-    DirectoryError::Field(problem::number_in_use().at("transport_settings"))
-}
-
 /// Checks the syntax of an instance name. Does not check whether the name is already in use.
 ///
 /// # Errors
@@ -213,7 +205,7 @@ impl Directory {
                 self.cache_instance(&instance);
                 Ok(instance)
             }
-            WriteResult::Conflict { key, .. } => Err(taken(&key)),
+            WriteResult::Conflict { key, .. } => Err(self.taken(account, &key).await),
         }
     }
 
@@ -385,6 +377,23 @@ impl Directory {
         .await
     }
 
+    /// Error for a name or a phone number that another instance of the account uses.
+    #[boxed]
+    async fn taken(&self, account: AccountId, conflict: &RowKey) -> DirectoryError {
+        if NAMES.matches(conflict) {
+            return already_taken("instance_name");
+        }
+        let instances = stored_instances(self.store(), account).await;
+        let mut instances = instances.unwrap_or_default().into_iter();
+        let has_number =
+            |one: &Instance| self.number_row(one).is_some_and(|row| row.key == *conflict);
+        let owner = instances.find(has_number);
+        let in_use = owner.map_or_else(problem::number_in_use, |owner| {
+            problem::number_connected_as(owner.name)
+        });
+        DirectoryError::Field(in_use.at("transport_settings"))
+    }
+
     async fn try_update_instance(
         &self,
         account: AccountId,
@@ -405,7 +414,7 @@ impl Directory {
             Ok(Change::Put(writes))
         };
         let (_, instance) = match INSTANCES.row(account, id).update(self.store(), put).await {
-            Err(UpdateError::Conflict(key)) => return Err(taken(&key)),
+            Err(UpdateError::Conflict(key)) => return Err(self.taken(account, &key).await),
             updated => updated?,
         };
         let instance = Arc::new(instance);

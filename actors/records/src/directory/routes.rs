@@ -244,7 +244,7 @@ impl Directory {
         })
     }
 
-    fn number_row(&self, instance: &Instance) -> Option<TypedRow<InstanceId>> {
+    pub(super) fn number_row(&self, instance: &Instance) -> Option<TypedRow<InstanceId>> {
         let number = self.inner.channels.number_of(instance)?;
         Some(number_row(instance.transport, instance.account, &number))
     }

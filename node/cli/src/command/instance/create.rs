@@ -88,7 +88,7 @@ async fn request(client: &NodeClient, create: CreateArgs) -> Result<Fields<NewIn
     fields::check(&create.transport, true, secrets)?;
     let secrets = secrets::read("--secret", create.secrets)?;
     let (transport, known) = (create.transport.as_str(), secrets.as_ref());
-    if create.phone.is_some() || discover::is_needed(transport, &settings, known) {
+    if create.phone.is_some() || discover::is_needed(transport, &settings) {
         let call = discover::request(transport, &settings, known);
         let found = client.call(call).await?;
         output::warnings(&found);

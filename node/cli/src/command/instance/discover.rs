@@ -53,12 +53,12 @@ pub(super) async fn run(client: &NodeClient, args: DiscoverArgs, json: bool) -> 
     Ok(output::print_table(&found, COLUMNS, json)?)
 }
 
-/// Whether a new number lacks an id that its access token can supply.
-pub(super) fn is_needed(transport: &str, options: &Values, secrets: Option<&Values>) -> bool {
+/// Whether a new number lacks an id that an access token can supply. Without a token, the search
+/// then asks for that, and not for the ids.
+pub(super) fn is_needed(transport: &str, options: &Values) -> bool {
     let has = |name: &str| options.contains_key(name);
     let has_ids = has("phone_number_id") && (has("waba_id") || has("messaging_account_id"));
-    let has_token = secrets.is_some_and(|secrets| secrets.contains_key("access_token"));
-    transport == CLOUD && has_token && !has_ids
+    transport == CLOUD && !has_ids
 }
 
 pub(super) fn request(

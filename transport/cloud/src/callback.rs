@@ -81,16 +81,19 @@ impl Callback for CloudFactory {
             owner,
             id: settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default().into(),
         };
-        // The rating of the numbers may have changed, too, but callbacks do not contain it.
-        let read_again = || {
-            let number = settings.get(PHONE_NUMBER_ID).unwrap_or_default();
-            self.shared.numbers.changed(owner, number);
+        let changed = || {
+            let number = settings.get(PHONE_NUMBER_ID)?;
+            self.shared.numbers.changed(owner, number)
         };
         for event in events {
             match event {
-                TransportEvent::Quality(_) => read_again(),
+                // The rating of the number may have changed, too, but callbacks do not contain it.
+                TransportEvent::Quality(_) => drop(changed()),
+                // The old rating would contradict the warning, and the number may not send again.
                 TransportEvent::Warned(warning) if warning.kind == WarningKind::NumberQuality => {
-                    read_again();
+                    if let Some(instance) = changed() {
+                        instance.refresh_profile();
+                    }
                 }
                 TransportEvent::Session(SessionEvent::Lifted {
                     scope: HoldScope::Account,

@@ -134,17 +134,13 @@ impl Numbers {
         number
     }
 
-    /// Has the profile of a number read after Meta reported a change: now, or when its instance is
-    /// opened.
-    pub(crate) fn changed(&self, owner: AccountId, id: &str) {
+    /// Marks the profile of a number as due after Meta reported a change. Returns its open
+    /// instance, which reads the profile when it next sends.
+    pub(crate) fn changed(&self, owner: AccountId, id: &str) -> Option<Arc<Instance>> {
         let key: NumberKey = (owner, id.into());
-        let Some(number) = self.by_id.lock().get(&key).cloned() else {
-            return;
-        };
+        let number = self.by_id.lock().get(&key).cloned()?;
         number.due.store(0, Ordering::Relaxed);
-        if let Some(instance) = number.last_opened() {
-            instance.refresh_profile();
-        }
+        number.last_opened()
     }
 
     /// Queues an instance. Starts a reader if fewer than [`READERS`] run.

@@ -84,27 +84,41 @@ async fn reopened_instance_reads_its_unread_profile() {
 }
 
 #[tokio::test]
-async fn reported_change_is_read_without_any_message() {
+async fn reported_change_triggers_another_read() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (transport, _events) = client.open(NUMBER).await;
+    server.read().await.answer(200, PROFILE);
+
+    let change = format!(
+        r#"{{"entry": [{{"id": "{ACCOUNT}", "changes": [{{"field": "phone_number_quality_update",
+            "value": {{"event": "UPGRADE", "current_limit": "TIER_10K"}}}}]}}]}}"#
+    );
+    let callback = client.factory.callback().unwrap();
+    let notices = callback.read(change.as_bytes()).unwrap();
+    let account = AccountId::new(1).unwrap();
+    callback.on_events(account, &settings(NUMBER), &notices[0].events);
+    transport.submit(vec![frame(1, "hello")]);
+    server.read().await;
+}
+
+#[tokio::test]
+async fn flagged_number_is_read_again_without_any_message() {
     let server = Server::start().await;
     let client = TestClient::new(&server.url);
     let (_transport, _events) = client.open(NUMBER).await;
     server.read().await.answer(200, PROFILE);
 
-    for value in [
-        r#"{"event": "UPGRADE", "current_limit": "TIER_10K"}"#,
-        r#"{"event": "FLAGGED"}"#,
-    ] {
-        let change = format!(
-            r#"{{"entry": [{{"id": "{ACCOUNT}", "changes": [
-                {{"field": "phone_number_quality_update", "value": {value}}}]}}]}}"#
-        );
-        let callback = client.factory.callback().unwrap();
-        let notices = callback.read(change.as_bytes()).unwrap();
-        let account = AccountId::new(1).unwrap();
-        callback.on_events(account, &settings(NUMBER), &notices[0].events);
+    let change = format!(
+        r#"{{"entry": [{{"id": "{ACCOUNT}", "changes": [{{"field": "phone_number_quality_update",
+            "value": {{"event": "FLAGGED"}}}}]}}]}}"#
+    );
+    let callback = client.factory.callback().unwrap();
+    let notices = callback.read(change.as_bytes()).unwrap();
+    let account = AccountId::new(1).unwrap();
+    callback.on_events(account, &settings(NUMBER), &notices[0].events);
 
-        server.read().await.answer(200, PROFILE);
-    }
+    assert!(server.read().await.path.contains("quality_rating"));
 }
 
 #[tokio::test]

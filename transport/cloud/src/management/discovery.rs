@@ -23,7 +23,7 @@ use crate::token::{self, Token};
 mod choice;
 mod probe;
 
-/// Each account takes up to three requests. A business has a few, and a provider names the one it wants.
+/// Each account takes about three requests. A business has a few, and a provider names one.
 const MAX_ACCOUNTS: usize = 50;
 
 /// With Meta's usual second for a request, all accounts are read in about ten seconds.

@@ -49,6 +49,11 @@ pub struct NotFound(pub String);
 #[error("{0}")]
 pub struct Refused(pub String);
 
+/// The command has stopped waiting for something that the node cannot do at present.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Unavailable(pub String);
+
 impl Failure {
     pub fn of(error: &anyhow::Error) -> Self {
         if error.is::<Unfinished>() {
@@ -59,7 +64,7 @@ impl Failure {
             Self::NotFound
         } else if error.is::<Refused>() {
             Self::Refused
-        } else if error.is::<NoNode>() {
+        } else if error.is::<NoNode>() || error.is::<Unavailable>() {
             Self::Unavailable
         } else if error.is::<UsageError>() || error.is::<ConfigErrors>() {
             Self::Usage

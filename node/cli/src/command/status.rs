@@ -21,6 +21,7 @@ use crate::settings::Settings;
 
 mod campaigns;
 mod collect;
+mod cut;
 mod duties;
 mod problems;
 mod screen;
@@ -98,14 +99,20 @@ struct InstanceLine {
 pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let today = utc_day(SystemClock::new().now())?;
-    let overview = collect::overview(&client, args.target.account.as_deref(), &today).await;
+    let account = args.target.account.as_deref();
+    let overview = tokio::select! {
+        overview = Box::pin(collect::overview(&client, account, &today)) => {
+            overview.map_err(anyhow::Error::new)
+        }
+        error = Box::pin(cut::noticed(&client)) => Err(anyhow::Error::new(error)),
+    };
     let mut overview = match overview {
         Ok(overview) => overview,
         Err(error) => {
-            if matches!(error.failure(), Failure::Unavailable | Failure::Other) {
+            if matches!(Failure::of(&error), Failure::Unavailable | Failure::Other) {
                 print_health(&client, args.target.json).await?;
             }
-            return Err(error.into());
+            return Err(error);
         }
     };
     if output::is_terminal() && !args.all && !args.target.json {
@@ -140,7 +147,7 @@ impl Overview {
     }
 }
 
-/// Prints what a node knows without its store, if it responds at all.
+/// Prints what a node knows without its store and the other nodes, if it responds at all.
 async fn print_health(client: &NodeClient, json: bool) -> Result<()> {
     let Ok(health) = client.readiness().await.map(|reply| reply.data) else {
         return Ok(());

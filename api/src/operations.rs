@@ -152,8 +152,12 @@ async fn callbackz(call: &OpsCall<Callbackz>) -> Answer<Nothing> {
     if call.state.is_draining() {
         return Err(problem::node_draining().into());
     }
-    // Before a node has joined, it can neither reach an owner nor tell other nodes of a STOP.
-    if call.engine.cluster().is_none() && !call.engine.ownership().is_alone() {
+    // A starting node can neither reach an owner nor tell other nodes of a STOP.
+    let is_starting = match call.engine.cluster() {
+        Some(cluster) => cluster.awaits_owners(),
+        None => !call.engine.ownership().is_alone(),
+    };
+    if is_starting {
         return Err(problem::node_starting().into());
     }
     // A node that has stepped aside cannot pass callbacks on to the owners. Without a lease, it

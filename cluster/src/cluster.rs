@@ -23,6 +23,7 @@ use crate::lease_monitor::MAX_CONCURRENT_READS;
 use crate::membership::Membership;
 use crate::ownership::Ownership;
 use crate::ownership_store::{Member, OwnershipStore, OwnershipStoreError};
+use crate::reach::awaited_owners;
 use crate::reconcile::{AcquireError, MAX_PENDING_OFFERS, ShardOffer};
 use crate::shard_host::{Handover, ShardHost};
 use crate::state::ClusterState;
@@ -183,6 +184,12 @@ impl Cluster {
 
     pub fn is_leaving(&self) -> bool {
         self.shared.is_leaving()
+    }
+
+    /// Whether this node has just joined, and has not reached all owners of shards yet. False
+    /// without a valid lease, because the node then cannot know whether they still run.
+    pub fn awaits_owners(&self) -> bool {
+        !awaited_owners(&self.shared).is_empty()
     }
 
     pub fn status(&self) -> ClusterStatus {

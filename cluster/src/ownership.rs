@@ -394,6 +394,17 @@ impl Ownership {
             .collect()
     }
 
+    /// Returns the nodes that own shards, including this node.
+    pub(crate) fn owners(&self) -> BTreeSet<NodeId> {
+        let owner = |location: ShardLocation| match location {
+            ShardLocation::Local(_) => Some(self.node()),
+            ShardLocation::Remote(node, _) => Some(node),
+            ShardLocation::Moving | ShardLocation::Unowned => None,
+        };
+        let locations = self.locations(self.shards());
+        locations.into_iter().filter_map(owner).collect()
+    }
+
     /// Returns the owners of the first `shards` shards, for the status page.
     pub(crate) fn locations(&self, shards: u16) -> Vec<ShardLocation> {
         let Some(shared) = self.cluster() else {

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 use zajil_model::lease::NodeId;
+use zajil_model::placement::reach::arrival::Arrival;
 use zajil_model::placement::reach::standing::{Standing, StandingTracker};
 use zajil_model::placement::reach::{Cut, LiveNodes, Reach, Role, cuts, who_steps_aside};
 use zajil_model::time::Mono;
@@ -41,6 +42,7 @@ pub(crate) struct ReachView {
     /// The nodes that have to step aside, whether they have done so or not.
     losers: BTreeSet<NodeId>,
     tracker: StandingTracker,
+    arrival: Arrival,
 }
 
 /// Applies the verdict on the member rows that were read at `read_at`.
@@ -81,6 +83,15 @@ pub(crate) fn judge(
         shared.metrics.cut_off(is_aside);
         shared.on_state_changed();
     }
+}
+
+/// Returns the owners that this node has to reach before it is ready, because it has just joined.
+pub(crate) fn awaited_owners(shared: &ClusterState) -> BTreeSet<NodeId> {
+    if !shared.is_active() || shared.reach.lock().arrival.is_over() {
+        return BTreeSet::new();
+    }
+    let owners = shared.ports.ownership.owners();
+    shared.reach.lock().arrival.awaited(shared.me(), &owners)
 }
 
 /// Forgets everything when an incarnation has ended.

@@ -10,7 +10,7 @@ use zajil_model::lease::{Incarnation, Lease, LeaseRow, LeaseState, NodeId};
 use zajil_model::time::Timestamp;
 
 use crate::ownership::ShardLocation;
-use crate::reach::CutStatus;
+use crate::reach::{CutStatus, awaited_owners};
 use crate::state::ClusterState;
 
 #[derive(Clone, Debug, Serialize)]
@@ -119,11 +119,19 @@ fn not_ready(shared: &ClusterState, joined: bool, lease_state: LeaseState) -> Ve
     if shared.clock_off.load(Ordering::Acquire) {
         why.push("the clock differs from the database clock by more than 5 minutes".to_owned());
     }
-    why.extend(shared.reach.lock().why_aside(shared.mono()));
+    let aside = shared.reach.lock().why_aside(shared.mono());
+    why.extend(aside.or_else(|| why_arriving(shared)));
     if shared.is_leaving() {
         why.push("the node is draining: it hands its shards over to other nodes".to_owned());
     }
     why
+}
+
+fn why_arriving(shared: &ClusterState) -> Option<String> {
+    let owners = awaited_owners(shared);
+    let named = Vec::from_iter(owners.iter().map(|node| format!("node {}", node.0))).join(", ");
+    (!owners.is_empty())
+        .then(|| format!("the node has just joined, and has not reached {named} yet"))
 }
 
 fn shards(shared: &ClusterState) -> ShardsStatus {

@@ -32,6 +32,7 @@ pub(crate) async fn run(shared: &ClusterState, ended: &CancellationToken) {
 
 /// Each peer has its own probe, so that a silent peer does not delay the results of the others.
 async fn probe_peers(shared: &ClusterState) {
+    let joined_at = shared.mono();
     let (mut probes, mut running) = (Probes::default(), FuturesUnordered::new());
     let (mut awaited, mut next_round) = (BTreeSet::new(), shared.mono() + PROBE_INTERVAL);
     loop {
@@ -41,7 +42,10 @@ async fn probe_peers(shared: &ClusterState) {
                 awaited.remove(&peer);
                 match failed_since {
                     Some(began) => probes.on_failed(peer, began, shared.mono()),
-                    None => probes.on_reached(peer),
+                    None => {
+                        probes.on_reached(peer);
+                        shared.reach.lock().arrival.on_reached(peer.0);
+                    }
                 }
             }
             () = sleep(next_round.since(shared.mono())) => {
@@ -52,12 +56,23 @@ async fn probe_peers(shared: &ClusterState) {
                 running.extend(due.map(|peer| probe(shared, peer)));
             }
         }
+        follow_arrival(shared, joined_at);
         let (unreached, mut view) = (probes.unreached(), shared.reach.lock());
         if view.unreached != unreached {
             view.unreached = unreached;
             shared.publish_reach.notify_one();
         }
     }
+}
+
+fn follow_arrival(shared: &ClusterState, joined_at: Mono) {
+    if shared.reach.lock().arrival.is_over() {
+        return;
+    }
+    let owners = shared.ports.ownership.owners();
+    let since_join = shared.mono().since(joined_at);
+    let mut view = shared.reach.lock();
+    view.arrival.on_owners(shared.me(), &owners, since_join);
 }
 
 /// Returns the peer, and when the probe began if it has failed.

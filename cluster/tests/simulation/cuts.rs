@@ -180,6 +180,28 @@ async fn owner_stays_although_a_lower_node_joins_behind_a_cut() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn node_that_starts_behind_a_cut_is_never_ready() {
+    let mut cluster = Nemesis::at_rest(2).await;
+    cluster.world.nodes[&NodeId(1)].kill.cancel();
+    cluster.pass(seconds(15)).await;
+
+    cluster.cut(Cuts::between(1, 2));
+    cluster.start(NodeId(1));
+
+    let mut reasons = BTreeSet::new();
+    for _ in 0..60 {
+        cluster.pass(seconds(1)).await;
+        let status = cluster.world.nodes[&NodeId(1)].cluster.status();
+        // `/readyz` also fails until the node knows the owners.
+        let is_ready = status.not_ready.is_empty() && !status.shards.by_node.is_empty();
+        assert!(!is_ready, "{status:?}");
+        reasons.extend(status.not_ready);
+    }
+    let waits = "the node has just joined, and has not reached node 2 yet";
+    assert!(reasons.contains(waits), "{reasons:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn node_returns_at_once_when_the_others_die() {
     let mut cluster = Nemesis::at_rest(3).await;
     cluster.endure(Cuts::around(3, 3).with_gossip()).await;

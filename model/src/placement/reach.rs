@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::lease::{Incarnation, NodeId};
 
+pub mod arrival;
 mod largest_set;
 pub mod probes;
 pub mod standing;

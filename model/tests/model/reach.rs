@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use zajil_model::lease::{Incarnation, NodeId};
 use zajil_model::placement::reach::{LiveNode, LiveNodes, Reach, Role, who_steps_aside};
 
+mod arrival;
 mod timing;
 
 /// Returns the owners 1 to `count`. The first node of each cut does not reach the second.

@@ -429,13 +429,21 @@ groups:
           description: "No node owns {{ $value }} of the 1,024 shards (groups of numbers). Run `zajil cluster status`, and read `/readyz` on each node."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsunowned"
 
+      # The second part finds a connection that keeps breaking. A node reports each break only after
+      # some seconds, so the metric shows a smaller share of the time than the true one.
       - alert: ZajilNodesCannotConnect
-        expr: zajil_link_unreachable{job="zajil"} > 0
+        expr: |
+          zajil_link_unreachable{job="zajil"} > 0
+          or
+          (
+            avg_over_time(zajil_link_unreachable{job="zajil"}[5m]) > 0.25
+            and changes(zajil_link_unreachable{job="zajil"}[5m]) >= 4
+          )
         for: 1m
         labels: { severity: page }
         annotations:
           summary: "Node {{ $labels.instance }} cannot connect to node {{ $labels.peer }} at {{ $labels.address }} (TCP), although both are running."
-          description: One of the two nodes leaves its WhatsApp numbers to the others, and fails the requests that it still gets. Check the firewall and the network between them, and run `zajil cluster status`.
+          description: Requests that need this connection are slow or fail. Check the firewall and the network between them, and run `zajil cluster status`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodescannotconnect"
 
       - alert: ZajilNodesDisagree

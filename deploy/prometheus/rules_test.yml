@@ -877,8 +877,30 @@ tests:
           - exp_labels: { severity: page, job: zajil, instance: a, peer: "3", address: "10.0.0.3:7947" }
             exp_annotations:
               summary: Node a cannot connect to node 3 at 10.0.0.3:7947 (TCP), although both are running.
-              description: One of the two nodes leaves its WhatsApp numbers to the others, and fails the requests that it still gets. Check the firewall and the network between them, and run `zajil cluster status`.
+              description: Requests that need this connection are slow or fail. Check the firewall and the network between them, and run `zajil cluster status`.
               runbook_url: docs/ALERTS.md#zajilnodescannotconnect
+
+  - name: ZajilNodesCannotConnect fires while a connection keeps breaking
+    interval: 15s
+    input_series:
+      - { series: 'zajil_link_unreachable{job="zajil",instance="a",peer="3",address="10.0.0.3:7947"}', values: 0 1 1 0 0 1 0 1 0 1 1 0 0 0 1 1 0x30 }
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: ZajilNodesCannotConnect
+        exp_alerts:
+          - exp_labels: { severity: page, job: zajil, instance: a, peer: "3", address: "10.0.0.3:7947" }
+            exp_annotations:
+              summary: Node a cannot connect to node 3 at 10.0.0.3:7947 (TCP), although both are running.
+              description: Requests that need this connection are slow or fail. Check the firewall and the network between them, and run `zajil cluster status`.
+              runbook_url: docs/ALERTS.md#zajilnodescannotconnect
+      - { eval_time: 8m, alertname: ZajilNodesCannotConnect, exp_alerts: [] }
+
+  - name: ZajilNodesCannotConnect is silent after two short cuts
+    interval: 15s
+    input_series:
+      - { series: 'zajil_link_unreachable{job="zajil",instance="a",peer="3",address="10.0.0.3:7947"}', values: 0x20 1 0x3 1 0x20 }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: ZajilNodesCannotConnect, exp_alerts: [] }
 
   - name: ZajilNodesCannotConnect is silent after a short cut
     interval: 1m

@@ -68,16 +68,28 @@ pub(crate) fn judge(
     let was_aside = view.is_aside();
     let cut_from = verdict.remove(&me).unwrap_or_default();
     view.tracker.on_verdict(cut_from, nodes, read_at);
-    let (is_aside, reason) = (view.is_aside(), view.why_aside(read_at));
+    let (is_aside, missed) = (view.is_aside(), view.cut_off_from());
     drop(view);
 
     let others = nodes.iter().filter(|(id, _)| **id != me);
     let others = others.filter(|(_, node)| node.role() == Some(Role::Aside));
-    let aside = others.map(|(id, _)| *id).chain(is_aside.then_some(me));
-    shared.ports.ownership.set_aside(aside.collect());
+    let mut aside: BTreeSet<NodeId> = others.map(|(id, _)| *id).collect();
+    for node in &aside {
+        if !shared.ports.ownership.has_stepped_aside(*node) {
+            tracing::warn!(
+                node = node.0,
+                "a node is cut off, and leaves its shards to the others"
+            );
+        }
+    }
+    aside.extend(is_aside.then_some(me));
+    shared.ports.ownership.set_aside(aside);
     if is_aside != was_aside {
-        match reason {
-            Some(reason) => shared.report_problem(reason),
+        match missed {
+            // In the past tense, because the status still lists the problem after the return.
+            Some(missed) => shared.report_problem(format!(
+                "the node was cut off from {missed}, and left its shards to the other nodes"
+            )),
             None => tracing::info!("the node is no longer cut off, and takes shards again"),
         }
         shared.metrics.cut_off(is_aside);
@@ -125,22 +137,27 @@ impl ReachView {
 
     /// Explains why this node has stepped aside, if it has.
     pub(crate) fn why_aside(&self, now: Mono) -> Option<String> {
-        match self.tracker.standing() {
-            Standing::Serving => None,
-            Standing::CutOff(nodes) => {
-                let members = nodes.iter().filter_map(|node| self.members.get(node));
-                let named = |member: &Member| format!("node {} ({})", member.node.0, member.link);
-                Some(format!(
-                    "the node is cut off from {}, so it leaves its shards to the other nodes: \
-                     allow TCP to cluster.link in both directions",
-                    Vec::from_iter(members.map(named)).join(", ")
-                ))
-            }
-            Standing::Returning(at) => Some(format!(
+        if let Standing::Returning(at) = self.tracker.standing() {
+            return Some(format!(
                 "the node was cut off, and returns in {} s if its links keep working",
                 at.since(now).as_secs() + 1
-            )),
+            ));
         }
+        let missed = self.cut_off_from()?;
+        Some(format!(
+            "the node is cut off from {missed}, so it leaves its shards to the other nodes: allow \
+             TCP to cluster.link in both directions"
+        ))
+    }
+
+    /// Names the nodes for which this one has stepped aside, while the cut lasts.
+    fn cut_off_from(&self) -> Option<String> {
+        let Standing::CutOff(nodes) = self.tracker.standing() else {
+            return None;
+        };
+        let members = nodes.iter().filter_map(|node| self.members.get(node));
+        let named = |member: &Member| format!("node {} ({})", member.node.0, member.link);
+        Some(Vec::from_iter(members.map(named)).join(", "))
     }
 
     fn is_aside(&self) -> bool {

@@ -154,6 +154,8 @@ async fn status_names_the_nodes_and_the_port() {
     let waiting = status(&cluster, 3);
     assert!(waiting.not_ready[0].contains("returns in 2"), "{waiting:?}");
     assert_eq!(waiting.cuts, []);
+    let mut problems = waiting.troubles.iter().map(|problem| &problem.what);
+    assert!(problems.any(|what| what.starts_with("the node was cut off from node 1")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -41,12 +41,16 @@ impl MissingData {
             records,
             shards,
         } = self;
+        let waiting = if unknown > 0 {
+            format!(". Of these, {unknown} were still waiting, and are now unknown")
+        } else {
+            String::new()
+        };
         let found = [
             (bodies > 0).then(|| {
                 format!(
                     "the snapshot lacks the recipients and texts of {bodies} messages, which now \
-                     show the recipient {LOST_RECIPIENT}. Of these, {unknown} were still waiting, \
-                     and are now unknown"
+                     show the recipient {LOST_RECIPIENT}{waiting}"
                 )
             }),
             (records > 0).then(|| {
@@ -113,5 +117,17 @@ mod tests {
         assert!(nothing[0].starts_with("opt-outs from the last seconds"));
         assert!(bodies.warnings()[0].contains("of 7 messages"));
         assert_eq!(bodies.warnings()[1..], nothing);
+    }
+
+    #[test]
+    fn waiting_messages_are_mentioned_only_if_there_are_any() {
+        let [none, some] = [0, 3].map(|unknown| MissingData {
+            bodies: 7,
+            unknown,
+            ..MissingData::default()
+        });
+
+        assert!(none.warnings()[0].ends_with(LOST_RECIPIENT));
+        assert!(some.warnings()[0].contains("Of these, 3 were still waiting"));
     }
 }

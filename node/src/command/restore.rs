@@ -147,8 +147,10 @@ async fn mark(
 }
 
 fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String {
-    let time = backup_at.map(shown_time);
-    let time = time.as_deref().unwrap_or("a time that it does not name");
+    let age = match backup_at.map(shown_time) {
+        Some(time) => format!("The backup is of {time}."),
+        None => "The backup does not say when it was made.".to_owned(),
+    };
     let later = match carried_over {
         [] => "It lacks later messages, opt-outs and erasures: see `zajil restore carry-over`."
             .to_owned(),
@@ -161,5 +163,5 @@ fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String 
     } else {
         "\nKeys, passwords and users that were withdrawn since then are valid again."
     };
-    format!("The backup is of {time}.\n{later}{caveat}")
+    format!("{age}\n{later}{caveat}")
 }

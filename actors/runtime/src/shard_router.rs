@@ -42,6 +42,14 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// random, so that waiting requests do not return all at once.
 pub const CALL_RETRY_DELAY: Duration = Duration::from_millis(50);
 
+/// From this redirect on, the delay doubles with each one, up to [`MAX_DOUBLINGS`] times. A redirect
+/// may have cost database requests, and usually comes from an owner whose lease is late because the
+/// database is slow. Quick repetitions would then keep the lease from being renewed.
+const FIRST_SLOW_REDIRECT: u32 = 3;
+
+/// The longest delay is then 1.6 s, so a request still notices a renewed lease in time.
+const MAX_DOUBLINGS: u32 = 3;
+
 /// Time limit for an owner to confirm a change. The actor only has to reach the change in its
 /// mailbox and store it.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -107,6 +115,8 @@ enum CallOutcome {
     Answered,
     /// Nothing was done: retry, perhaps with another owner.
     Retry,
+    /// The owner has worked on the request, and could not confirm the result.
+    Redirected,
     /// The request may have been executed.
     Unknown,
 }
@@ -137,7 +147,7 @@ impl ShardRouter {
         mut request: Q,
         owner: &Q::Owner,
     ) -> Result<Q::Response, OwnerError> {
-        let until = Instant::now() + Q::TIMEOUT;
+        let (until, mut redirects) = (Instant::now() + Q::TIMEOUT, 0);
         loop {
             request = match self.call_until(shard, request, until).await? {
                 Routed::Local(request) => request,
@@ -149,7 +159,8 @@ impl ShardRouter {
             }
             let location = self.ownership().locate(shard);
             let response = request.clone().execute(owner).await;
-            if !Q::is_redirect(&response) || !self.pause(shard, location, until).await {
+            redirects += 1;
+            if !Q::is_redirect(&response) || !self.pause(shard, location, redirects, until).await {
                 return Ok(response);
             }
         }
@@ -195,6 +206,7 @@ impl ShardRouter {
         until: Instant,
     ) -> Result<(), OwnerError> {
         let (rules, mut encoded, mut lost_at) = (exchange.rules(), None, None);
+        let mut redirects = 0;
         loop {
             let location = self.ownership().locate(shard);
             if lost_at.is_some_and(|lost| lost != location) {
@@ -218,16 +230,20 @@ impl ShardRouter {
                     CallOutcome::Retry
                 }
             };
+            redirects = match outcome {
+                CallOutcome::Redirected => redirects + 1,
+                _ => 0,
+            };
             match outcome {
                 CallOutcome::Answered => return Ok(()),
-                CallOutcome::Retry => {}
+                CallOutcome::Retry | CallOutcome::Redirected => {}
                 CallOutcome::Unknown => match rules.retry {
                     RetryPolicy::Never => return Err(OwnerError::Unknown),
                     RetryPolicy::SameOwner => lost_at = Some(location),
                     RetryPolicy::Always => {}
                 },
             }
-            if !self.pause(shard, location, until).await {
+            if !self.pause(shard, location, redirects, until).await {
                 return Err(match lost_at {
                     Some(_) => OwnerError::Unknown,
                     None => OwnerError::Unreachable,
@@ -246,12 +262,23 @@ impl ShardRouter {
     }
 
     /// Waits before a retry, at most until the owner changes. Returns whether there is time for it.
+    /// `redirects` is the number of redirects in a row that the request has got.
     #[boxed]
-    async fn pause(&self, shard: Shard, before: ShardLocation, until: Instant) -> bool {
+    async fn pause(
+        &self,
+        shard: Shard,
+        before: ShardLocation,
+        redirects: u32,
+        until: Instant,
+    ) -> bool {
         let turn = self.0.delay_seed.fetch_add(1, Ordering::Relaxed);
         let wait = CALL_RETRY_DELAY.mul_f64(SmallRng::seed_from_u64(turn).random_range(1.0..4.0));
-        let has_time = Instant::now() + wait < until;
+        let left = until.saturating_duration_since(Instant::now());
+        let has_time = wait < left;
         if has_time {
+            let doublings = (redirects + 1).saturating_sub(FIRST_SLOW_REDIRECT);
+            let longer = wait * 2u32.pow(doublings.min(MAX_DOUBLINGS));
+            let wait = longer.min(left / 2).max(wait);
             drop(tokio::time::timeout(wait, self.wait_moved(shard, before)).await);
         }
         has_time
@@ -272,7 +299,7 @@ impl ShardRouter {
         match link.call(node, call).await {
             Ok(reply) => match exchange.receive(&reply) {
                 Ok(true) => CallOutcome::Answered,
-                Ok(false) => CallOutcome::Retry,
+                Ok(false) => CallOutcome::Redirected,
                 Err(error) => {
                     tracing::error!(node = node.0, %method, %error, "cannot decode the response of a node");
                     CallOutcome::Unknown

@@ -6,10 +6,15 @@ use std::time::Duration;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second};
+use tokio::time::sleep;
+use zajil_actors::idempotency::read::ReadStoredResponses;
 use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
+use zajil_actors::runtime::shard_router::CALL_TIMEOUT;
 use zajil_model::id::AccountId;
+use zajil_model::lease::SEND_DURATION;
 use zajil_storage::idempotency::shared_row_key;
 use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_tasks::join_all;
 
 const BODY: &[u8] = b"{}";
 
@@ -135,6 +140,36 @@ async fn new_owner_executes_one_of_two_requests_after_a_refusal() {
         first.complete(201, BODY).await.unwrap();
         let lost = second.complete(201, b"[]").await;
         assert_eq!(lost, Err(IdempotencyError::Lost), "{key}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_without_a_lease_spare_the_database() {
+    let (faults, store) = store_with_faults();
+    let cluster = TestCluster::on(store, 2).await;
+    let account = cluster.account().await;
+    let keys: Vec<String> = (0..40).map(|n| format!("order-{n}")).collect();
+    faults.fail_lease_writes(true);
+    sleep(SEND_DURATION).await;
+    let before_idle = faults.read_cost();
+    sleep(CALL_TIMEOUT).await;
+    let before = faults.read_cost();
+
+    let owners = cluster.engine(1).idempotency();
+    let begun = keys
+        .iter()
+        .map(|key| owners.begin(scope(account, key), BODY));
+    let results = join_all(begun).await;
+
+    assert!(results.iter().all(Result::is_err), "{results:?}");
+    let (idle, busy) = (before - before_idle, faults.read_cost() - before);
+    assert!(busy < idle + 100, "{busy} reads, against {idle} when idle");
+    // Without the longer delays, each request for a key of node 2 would be sent 80 times.
+    let calls = cluster.take_calls::<ReadStoredResponses>().len();
+    assert!((1..keys.len() * 15).contains(&calls), "{calls} calls");
+    faults.fail_lease_writes(false);
+    for key in &keys {
+        fresh(&cluster, 1, account, key).await;
     }
 }
 

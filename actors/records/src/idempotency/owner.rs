@@ -89,11 +89,12 @@ impl Idempotency {
             .await
     }
 
-    /// Returns the epoch under which this node owns the shard of a key.
+    /// Returns the epoch under which this node owns the shard of a key. Fails without a lease, so
+    /// that requests whose results would not count leave the database to the lease's renewal.
     pub(super) fn epoch(&self, key: &KeyHash) -> Result<Epoch, StoreError> {
         let shard = self.shard(key);
         match self.0.shard_router.ownership().locate(shard) {
-            ShardLocation::Local(epoch) => Ok(epoch),
+            ShardLocation::Local(epoch) => self.confirm(key, epoch).map(|()| epoch),
             ShardLocation::Remote(..) | ShardLocation::Moving | ShardLocation::Unowned => {
                 Err(StoreError::NotOpen(shard))
             }

@@ -158,7 +158,7 @@ export interface InstanceEventData {
     template?: string | null;
     /** The id of the refused request, which the channel's support asks for. */
     trace_id?: string | null;
-    /** Time at which sending is tried again. */
+    /** Time at which the hold ends, unless Zajil extends it because its cause may remain. */
     until?: string;
 }
 

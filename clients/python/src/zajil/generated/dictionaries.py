@@ -99,6 +99,7 @@ NewBatchDict = TypedDict('NewBatchDict', {
     'purpose': NotRequired[Optional[Union[Purpose, Literal['marketing', 'service']]]],
     'rate': NotRequired[Optional[Union[Rate, RateDict]]],
     'recipient_column': NotRequired[Optional[str]],
+    'retry_declined': NotRequired[Optional[bool]],
     'sending_hours': NotRequired[Optional[Union[SendingHours, SendingHoursDict]]],
     'skip_identical': NotRequired[Optional[bool]],
     'start_at': NotRequired[Optional[datetime]],

@@ -162,7 +162,7 @@ InstanceEventData = TypedDict("InstanceEventData", {
     "template": NotRequired[str | None],
     # The id of the refused request, which the channel's support asks for.
     "trace_id": NotRequired[str | None],
-    # Time at which sending is tried again.
+    # Time at which the hold ends, unless Zajil extends it because its cause may remain.
     "until": NotRequired[str],
 })
 

@@ -554,7 +554,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It cannot be started again. After a 200 response, no further messages of the batch are sent.
+     * It cannot be started again. After a 200 response, no further messages of the batch are sent. A finished batch stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an automatic retry ends all automatic retries that are not created yet.
      * Cancels a batch.
      */
     async cancelBatchRaw(requestParameters: CancelBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -565,7 +565,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It cannot be started again. After a 200 response, no further messages of the batch are sent.
+     * It cannot be started again. After a 200 response, no further messages of the batch are sent. A finished batch stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an automatic retry ends all automatic retries that are not created yet.
      * Cancels a batch.
      */
     async cancelBatch(requestParameters: CancelBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {

@@ -94,7 +94,7 @@ export interface AutoPause {
      */
     failed_percent?: number | null;
     /**
-     * The same for failures by WhatsApp's limit of marketing messages for each person (131049).
+     * The same for marketing messages that Meta declines with the code 131049 or 131066.
      */
     limited_percent?: number | null;
     /**
@@ -235,6 +235,11 @@ export interface Batch {
      */
     only?: Array<string>;
     /**
+     * With `retry_declined`: set from the end of the batch until the retry is created. Outside of
+     * lists, a first batch also shows the plans of its retries here.
+     */
+    planned_retry?: PlannedRetry | null;
+    /**
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
@@ -246,6 +251,10 @@ export interface Batch {
      * Id of the batch that has taken its place, with another text, audience or exclusion.
      */
     replaced_by?: number | null;
+    /**
+     * Whether it retries the rows that Meta declines by itself.
+     */
+    retry_declined?: boolean;
     /**
      * Id of the batch whose rows this one sends again.
      */
@@ -325,6 +334,10 @@ export interface BatchChange {
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
+    /**
+     * As in `POST /batches`. Once the batch has finished, cancel it to stop its planned retry.
+     */
+    retry_declined?: boolean | null;
     /**
      * Local times at which rows are sent. Their zones cannot change once there are rows.
      */
@@ -456,6 +469,11 @@ export interface BatchDetail {
      */
     only?: Array<string>;
     /**
+     * With `retry_declined`: set from the end of the batch until the retry is created. Outside of
+     * lists, a first batch also shows the plans of its retries here.
+     */
+    planned_retry?: PlannedRetry | null;
+    /**
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
@@ -467,6 +485,10 @@ export interface BatchDetail {
      * Id of the batch that has taken its place, with another text, audience or exclusion.
      */
     replaced_by?: number | null;
+    /**
+     * Whether it retries the rows that Meta declines by itself.
+     */
+    retry_declined?: boolean;
     /**
      * Id of the batch whose rows this one sends again.
      */
@@ -1572,7 +1594,7 @@ export interface ChannelTemplate {
     language: string;
     /**
      * The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business
-     * account.
+     * account. A multiplier for a country can raise it.
      */
     max_price?: number | null;
     /**
@@ -2568,6 +2590,11 @@ export interface CountedBatch {
      */
     only?: Array<string>;
     /**
+     * With `retry_declined`: set from the end of the batch until the retry is created. Outside of
+     * lists, a first batch also shows the plans of its retries here.
+     */
+    planned_retry?: PlannedRetry | null;
+    /**
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
@@ -2579,6 +2606,10 @@ export interface CountedBatch {
      * Id of the batch that has taken its place, with another text, audience or exclusion.
      */
     replaced_by?: number | null;
+    /**
+     * Whether it retries the rows that Meta declines by itself.
+     */
+    retry_declined?: boolean;
     /**
      * Id of the batch whose rows this one sends again.
      */
@@ -3681,7 +3712,7 @@ export interface Hold {
      */
     trace_id?: string | null;
     /**
-     * Time at which sending is tried again.
+     * Time at which the hold ends, unless Zajil extends it because its cause may remain.
      */
     until: string;
 }
@@ -5546,6 +5577,11 @@ export interface NewBatch {
      */
     recipient_column?: string | null;
     /**
+     * Whether Zajil retries the rows that Meta declines with 131049 or 131066, 24 hours after
+     * the batch has finished and at most twice. This may cost more. Default: false.
+     */
+    retry_declined?: boolean | null;
+    /**
      * Local times at which rows are sent.
      */
     sending_hours?: SendingHours | null;
@@ -6360,6 +6396,22 @@ export interface PersonRow {
      * Texts by their column.
      */
     cells: { [key: string]: string; };
+}
+/**
+ * The next automatic retry. To cancel it, cancel the batch that shows it.
+ * @export
+ * @interface PlannedRetry
+ */
+export interface PlannedRetry {
+    /**
+     * When Zajil creates and starts the retry, if Meta has declined any rows. `null` if the retry
+     * is not made.
+     */
+    at?: string | null;
+    /**
+     * Why the retry is late, or is not made.
+     */
+    obstacle?: ErrorCause | null;
 }
 /**
  * The accepted poll.
@@ -8824,7 +8876,7 @@ export interface TransportSettings {
      */
     script?: string | null;
     /**
-     * Meta's id of the WhatsApp Business account.
+     * Meta's id of the Messaging account, formerly the WhatsApp Business account.
      */
     waba_id?: string | null;
 }

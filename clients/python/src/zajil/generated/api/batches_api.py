@@ -727,7 +727,7 @@ class BatchesApi:
     ) -> models.BatchDetailResponse:
         """Cancels a batch.
 
-        It cannot be started again. After a 200 response, no further messages of the batch are sent.
+        It cannot be started again. After a 200 response, no further messages of the batch are sent. A finished batch stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an automatic retry ends all automatic retries that are not created yet.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -807,7 +807,7 @@ class BatchesApi:
     ) -> ApiResponse[models.BatchDetailResponse]:
         """Cancels a batch.
 
-        It cannot be started again. After a 200 response, no further messages of the batch are sent.
+        It cannot be started again. After a 200 response, no further messages of the batch are sent. A finished batch stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an automatic retry ends all automatic retries that are not created yet.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -887,7 +887,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Cancels a batch.
 
-        It cannot be started again. After a 200 response, no further messages of the batch are sent.
+        It cannot be started again. After a 200 response, no further messages of the batch are sent. A finished batch stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first batch or of an automatic retry ends all automatic retries that are not created yet.
 
         :param id: The id of the batch (required)
         :type id: int

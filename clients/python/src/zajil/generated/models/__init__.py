@@ -205,6 +205,7 @@ if TYPE_CHECKING:
     from zajil.generated.models.person_message import PersonMessage as PersonMessage
     from zajil.generated.models.person_request import PersonRequest as PersonRequest
     from zajil.generated.models.person_row import PersonRow as PersonRow
+    from zajil.generated.models.planned_retry import PlannedRetry as PlannedRetry
     from zajil.generated.models.poll import Poll as Poll
     from zajil.generated.models.pong import Pong as Pong
     from zajil.generated.models.possible_opt_out import PossibleOptOut as PossibleOptOut
@@ -502,6 +503,7 @@ import_on_use(globals(), {
     'PersonMessage': 'zajil.generated.models.person_message',
     'PersonRequest': 'zajil.generated.models.person_request',
     'PersonRow': 'zajil.generated.models.person_row',
+    'PlannedRetry': 'zajil.generated.models.planned_retry',
     'Poll': 'zajil.generated.models.poll',
     'Pong': 'zajil.generated.models.pong',
     'PossibleOptOut': 'zajil.generated.models.possible_opt_out',

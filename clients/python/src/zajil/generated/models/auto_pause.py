@@ -19,7 +19,7 @@ class AutoPause(BaseModel):
     Rules that pause a batch until you resume it. One rule needs no setting: every batch pauses when nearly all of its recent rows fail for one reason that is not about the person.
     """ # noqa: E501
     failed_percent: Optional[Union[StrictFloat, StrictInt]] = Field(default=None, description="Pause if at least this share of the latest 200 outcomes are failures. Those of `limited_percent` do not count.", json_schema_extra={"examples": [25]})
-    limited_percent: Optional[Union[StrictFloat, StrictInt]] = Field(default=None, description="The same for failures by WhatsApp's limit of marketing messages for each person (131049).", json_schema_extra={"examples": [50]})
+    limited_percent: Optional[Union[StrictFloat, StrictInt]] = Field(default=None, description="The same for marketing messages that Meta declines with the code 131049 or 131066.", json_schema_extra={"examples": [50]})
     on_restriction: Optional[StrictBool] = Field(default=None, description="Pause when WhatsApp pauses the template or moves it from utility to marketing, restricts one of the numbers or rates one low.")
     opt_out_percent: Optional[Union[StrictFloat, StrictInt]] = Field(default=None, description="Pause if at least ten people opt out through the instances of the batch while it runs, and they are this share of its sent rows.", json_schema_extra={"examples": [2]})
     additional_properties: Dict[str, Any] = {}

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.audience_mode import AudienceMode
@@ -31,10 +31,11 @@ class BatchChange(BaseModel):
     max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="As in `POST /batches`. It cannot change once the batch is both started and sealed.")
     name: Optional[StrictStr] = Field(default=None, description="Name for your reference.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
+    retry_declined: Optional[StrictBool] = Field(default=None, description="As in `POST /batches`. Once the batch has finished, cancel it to stop its planned retry.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent. Their zones cannot change once there are rows.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which a draft starts automatically, at most 30 days after its creation.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience_mode", "auto_pause", "deadline", "end_at", "max_people", "name", "rate", "sending_hours", "start_at"]
+    __properties: ClassVar[List[str]] = ["audience_mode", "auto_pause", "deadline", "end_at", "max_people", "name", "rate", "retry_declined", "sending_hours", "start_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -127,6 +128,11 @@ class BatchChange(BaseModel):
         if self.rate is None and "rate" in self.model_fields_set:
             _dict['rate'] = None
 
+        # set to None if retry_declined (nullable) is None
+        # and model_fields_set contains the field
+        if self.retry_declined is None and "retry_declined" in self.model_fields_set:
+            _dict['retry_declined'] = None
+
         # set to None if sending_hours (nullable) is None
         # and model_fields_set contains the field
         if self.sending_hours is None and "sending_hours" in self.model_fields_set:
@@ -156,6 +162,7 @@ class BatchChange(BaseModel):
             "max_people": obj.get("max_people"),
             "name": obj.get("name"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
+            "retry_declined": obj.get("retry_declined"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at")
         })

@@ -30,7 +30,7 @@ class ChannelTemplate(BaseModel):
     edited_at: Optional[datetime] = Field(default=None, description="Time at which Zajil last found that the template was edited.")
     instance: InstanceName = Field(description="Instance that can send the template.")
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
-    max_price: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business account.")
+    max_price: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business account. A multiplier for a country can raise it.")
     message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message, if the template sets that time.")
     name: StrictStr = Field(description="Name of the template.")
     next_category: Optional[TemplateCategory] = Field(default=None, description="The category to which the channel is going to move the template.")

@@ -25,6 +25,7 @@ from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.on_ambiguous import OnAmbiguous
+from zajil.generated.models.planned_retry import PlannedRetry
 from zajil.generated.models.rate import Rate
 from zajil.generated.models.sending_hours import SendingHours
 from typing import Optional, Set
@@ -58,9 +59,11 @@ class CountedBatch(BaseModel):
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions such as `City=Jeddah`.")
+    planned_retry: Optional[PlannedRetry] = Field(default=None, description="With `retry_declined`: set from the end of the batch until the retry is created. Outside of lists, a first batch also shows the plans of its retries here.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
     replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch that has taken its place, with another text, audience or exclusion.")
+    retry_declined: Optional[StrictBool] = Field(default=None, description="Whether it retries the rows that Meta declines by itself.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
@@ -80,7 +83,7 @@ class CountedBatch(BaseModel):
     replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "by_status", "cost", "is_simulated", "open_retry", "opt_outs", "pause", "replies", "skipped"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "by_status", "cost", "is_simulated", "open_retry", "opt_outs", "pause", "replies", "skipped"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -145,6 +148,9 @@ class CountedBatch(BaseModel):
             for _item_instances in self.instances:
                 _items.append(_item_instances.to_dict() if _item_instances is not None else None)
             _dict['instances'] = _items
+        # override the default output from pydantic by calling `to_dict()` of planned_retry
+        if self.planned_retry:
+            _dict['planned_retry'] = self.planned_retry.to_dict()
         # override the default output from pydantic by calling `to_dict()` of rate
         if self.rate:
             _dict['rate'] = self.rate.to_dict()
@@ -246,6 +252,11 @@ class CountedBatch(BaseModel):
         if self.not_before is None and "not_before" in self.model_fields_set:
             _dict['not_before'] = None
 
+        # set to None if planned_retry (nullable) is None
+        # and model_fields_set contains the field
+        if self.planned_retry is None and "planned_retry" in self.model_fields_set:
+            _dict['planned_retry'] = None
+
         # set to None if rate (nullable) is None
         # and model_fields_set contains the field
         if self.rate is None and "rate" in self.model_fields_set:
@@ -346,9 +357,11 @@ class CountedBatch(BaseModel):
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "only": obj.get("only"),
+            "planned_retry": PlannedRetry.from_dict(obj["planned_retry"]) if obj.get("planned_retry") is not None else None,
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
             "replaced_by": obj.get("replaced_by"),
+            "retry_declined": obj.get("retry_declined"),
             "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,

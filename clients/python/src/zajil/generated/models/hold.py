@@ -28,7 +28,7 @@ class Hold(BaseModel):
     scope: HoldScope = Field(description="Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`.")
     template: Optional[StrictStr] = Field(default=None, description="Name and language of the template, if `scope` is `template`.")
     trace_id: Optional[StrictStr] = Field(default=None, description="The id of the refused request, which the channel's support asks for.")
-    until: datetime = Field(description="Time at which sending is tried again.")
+    until: datetime = Field(description="Time at which the hold ends, unless Zajil extends it because its cause may remain.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["channel_code", "detail", "reason", "scope", "template", "trace_id", "until"]
 

@@ -54,6 +54,7 @@ class NewBatch(BaseModel):
     purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `marketing` (default) or `service`. For a `channel_template`, its category decides.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
+    retry_declined: Optional[StrictBool] = Field(default=None, description="Whether Zajil retries the rows that Meta declines with 131049 or 131066, 24 hours after the batch has finished and at most twice. This may cost more. Default: false.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     skip_identical: Optional[StrictBool] = Field(default=None, description="With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier row with exactly the same message. Default: false.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically (RFC 3339), at most 30 days ahead. A past time starts it at once. It may be a day ago with an API key, and otherwise 15 minutes.")
@@ -62,7 +63,7 @@ class NewBatch(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "audience", "audience_mode", "auto_pause", "channel_template", "content", "country", "date_order", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "start_now", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "audience", "audience_mode", "auto_pause", "channel_template", "content", "country", "date_order", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "retry_declined", "sending_hours", "skip_identical", "start_at", "start_now", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -242,6 +243,11 @@ class NewBatch(BaseModel):
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
 
+        # set to None if retry_declined (nullable) is None
+        # and model_fields_set contains the field
+        if self.retry_declined is None and "retry_declined" in self.model_fields_set:
+            _dict['retry_declined'] = None
+
         # set to None if sending_hours (nullable) is None
         # and model_fields_set contains the field
         if self.sending_hours is None and "sending_hours" in self.model_fields_set:
@@ -312,6 +318,7 @@ class NewBatch(BaseModel):
             "purpose": obj.get("purpose"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
+            "retry_declined": obj.get("retry_declined"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "skip_identical": obj.get("skip_identical"),
             "start_at": obj.get("start_at"),

@@ -30,7 +30,7 @@ class TransportSettings(BaseModel):
     phone_number_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the phone number.")
     receive_groups: Optional[StrictStr] = Field(default=None, description="`true` if a linked phone stores the messages of its groups.")
     script: Optional[StrictStr] = Field(default=None, description="Script for the simulator in the node, as JSON text.")
-    waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the WhatsApp Business account.")
+    waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the Messaging account, formerly the WhatsApp Business account.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "limit_waba_id", "marketing_messages", "messaging_account_id", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
 

@@ -111,7 +111,7 @@ fn documented_role(method: &str, path: &str) -> Role {
         }
         ("GET", ..) => Role::Viewer,
         (_, _, "check-numbers" | "typing") => Role::Sender,
-        (_, "account" | "doubtful-opt-outs" | "instances" | "people", _)
+        (_, "account" | "channel-numbers" | "doubtful-opt-outs" | "instances" | "people", _)
         | (_, "channel-templates", "delete" | "remove")
         | ("DELETE", "suppressions", _) => Role::Admin,
         _ => Role::Sender,

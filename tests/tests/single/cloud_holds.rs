@@ -110,7 +110,7 @@ async fn only_the_trial_fails_until_the_account_has_paid() -> Result<()> {
     let failed = failed_checks(&scenario).await;
     assert!(failed.contains("payment method"), "{failed}");
     assert!(failed.contains("until Meta sends one again"), "{failed}");
-    assert!(!failed.contains("check NAME"), "{failed}");
+    assert!(failed.contains("number check cloud-0"), "{failed}");
     let status = scenario.run_command("status", &[]).await?;
     assert_eq!(status.matches("payment required").count(), 1, "{status}");
 

@@ -22,7 +22,7 @@ use crate::visit::Visit;
 
 /// Names and examples that Arabic writes in Latin letters, too.
 const LATIN: &str = "AAC CMYK H RGB Meta Cloud API QR CSV UTF Excel JSON JPEG PNG MP PDF IP USD START http https \
-    Asia Riyadh city Webhook URL";
+    Asia Riyadh city Webhook URL Configure Webhooks";
 
 #[derive(Template)]
 #[template(path = "causes.html")]

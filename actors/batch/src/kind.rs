@@ -54,6 +54,9 @@ impl LoadedBatch {
         let (record, stored) = row.get_with_version(store).await?;
         let record = record.ok_or(BatchError::NotFound)?;
         let progress = store::PROGRESS.row(id, ()).get(store).await?;
+        if record.life.state == BatchState::Draft && progress.is_none() {
+            store::complete_new_rows(store, &record).await?;
+        }
         Ok(Box::new(Self {
             epoch,
             record,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
+use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state, store};
 use zajil_actors::engine::dispatch::{RunBatchCommand, SetPartState};
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{BatchId, Epoch};
@@ -62,6 +62,23 @@ async fn late_start(world: &World, id: BatchId) -> SetPartState {
             ..now
         },
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_whose_creation_was_interrupted_is_sent() {
+    let world = World::new(per_second(10.0)).await;
+    let whole = store::BATCHES.row(world.account, create_batch(&world).await);
+    let mut record = whole.get(world.store.as_ref()).await.unwrap().unwrap();
+    let id = BatchId::new(record.id.get() + 1_000_000).unwrap();
+    record.id = id;
+    let first_row = store::BATCHES.row(world.account, id).put(&record);
+    world.store.write(vec![first_row]).await.unwrap();
+
+    upload(&world, id, 0, 3).await;
+    run_command(&world, id, BatchCommand::Start).await;
+
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    assert_eq!(world.whatsapp.frames().len(), 3);
 }
 
 #[tokio::test(start_paused = true)]

@@ -44,14 +44,14 @@ scenario("number is chosen from those that the token reaches", async (user, site
 
   await user.fill({ access_token: META.secrets.access_token });
   await user.press("Find numbers");
-  const third = user.page.locator("[name=found] option", { hasText: "+15550100002" });
-  await user.fill({ found: (await third.getAttribute("value")) ?? "" });
+  const second = user.page.locator("[name=found] option", { hasText: "+15550100001" });
+  await user.fill({ found: (await second.getAttribute("value")) ?? "" });
   await user.inspect("number-choice");
   await user.page.locator("[name=instance_name]").press("Enter");
 
   await user.sees("step:done", "li[data-key=access_token]");
   const { transport_settings: chosen } = await site.api("GET", "/instances/shop");
-  assert.equal(chosen.phone_number_id, "200000000000003");
+  assert.equal(chosen.phone_number_id, "200000000000002");
   assert.equal(chosen.waba_id, META.settings.waba_id);
   assert.equal(chosen.app_id, META.settings.app_id);
 });
@@ -63,7 +63,7 @@ scenario("typed id counts for more than the list", async (user, site) => {
   const first = user.page.locator("[name=found] option", { hasText: "+15550100000" });
   await first.waitFor({ state: "attached" });
   await user.press("css=#typed-ids summary");
-  await user.fill({ phone_number_id: "200000000000003" });
+  await user.fill({ phone_number_id: "200000000000002" });
 
   await user.press("Add number");
   await first.waitFor({ state: "detached" });
@@ -71,7 +71,7 @@ scenario("typed id counts for more than the list", async (user, site) => {
   await user.follow("Add number");
 
   const { transport_settings: chosen } = await site.api("GET", "/instances/shop");
-  assert.equal(chosen.phone_number_id, "200000000000003");
+  assert.equal(chosen.phone_number_id, "200000000000002");
 });
 
 scenario("wrong token is explained and replaced", async (user, site) => {

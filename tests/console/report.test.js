@@ -54,6 +54,29 @@ test("a shop's December and January equal its own ledger", async (context) => {
   }
 });
 
+test("of many numbers, the page shows the busiest and the spreadsheet has all", async (context) => {
+  const site = await Site.start(context);
+  const names = Array.from({ length: 101 }, (_, index) => `branch-${index}`);
+  for (const instance_name of names)
+    await site.api("POST", "/instances", { instance_name, transport: "simulated" });
+  for (const instance of [...names, "branch-100"])
+    await site.api("POST", "/messages/send", { instance, recipient: PEOPLE[0], content: "Hi" });
+  await until("the totals", async () => (await site.api("GET", "/stats")).by_status.read === 102);
+  const user = await User.arrive(context, site, LOOKS[0]);
+
+  await user.open("/reports?period=last_30_days");
+
+  const shown = await user.page.locator("#by-number tbody th").allInnerTexts();
+  assert.deepEqual([shown.length, shown[0]], [100, "branch-100"]);
+  assert.equal((await read(user, "#by-number tfoot")).sent, "102");
+  assert.match(await user.page.locator("#by-number small").innerText(), /include all .101/);
+  const link = await user.page.locator("#download").getAttribute("href");
+  const file = await user.page.request.get(`${site.url}${link}`);
+  assert.equal((await file.text()).match(/branch-\d+/g)?.length, 101);
+  await user.inspect("report-of-many-numbers");
+  assert.deepEqual(user.faults, []);
+});
+
 /**
  * The number of this campaign is deleted, and so are its messages.
  * @param {User} user

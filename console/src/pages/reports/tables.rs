@@ -1,4 +1,7 @@
-//! The tables of a report. Each ends with the totals, to which its rows add up.
+//! The tables of a report. Each ends with the totals, to which its rows add up unless a note says
+//! otherwise.
+
+use std::cmp::Reverse;
 
 use askama::Template;
 use zajil_contract::reports::{
@@ -6,7 +9,11 @@ use zajil_contract::reports::{
 };
 
 use super::cells::{self, Cell};
+use crate::view::counts::Quantity;
 use crate::visit::Visit;
+
+/// A row takes nearly 1 kB, so 5,000 numbers would make a page of several megabytes.
+const MAX_NUMBERS: usize = 100;
 
 /// Figures that only the sender's site can report. Without them, columns of zeros would look like
 /// a failure.
@@ -25,6 +32,8 @@ pub(super) struct Table {
     rows: Vec<Row>,
     sum_label: &'static str,
     sums: Vec<Cell>,
+    /// Says that rows were left out.
+    note: Option<String>,
     pub(super) id: &'static str,
     pub(super) title: &'static str,
 }
@@ -49,6 +58,7 @@ pub(super) fn breakdowns(visit: &Visit, report: &PeriodReport) -> Vec<Table> {
     };
     let campaign = |one: &ReportBatch| campaign_row(visit, one, shown(&one.figures));
     let number = |one: &ReportInstance| number_row(visit, one, shown(&one.figures));
+    let (numbers, note) = busiest_numbers(visit, &report.instances);
     let mut tables = vec![
         Table {
             id: "by-campaign",
@@ -57,14 +67,16 @@ pub(super) fn breakdowns(visit: &Visit, report: &PeriodReport) -> Vec<Table> {
             rows: report.batches.iter().map(campaign).collect(),
             sum_label: visit.translate("Total"),
             sums: shown(&report.totals),
+            note: None,
         },
         Table {
             id: "by-number",
             title: visit.translate("By number"),
             subject: visit.translate("Number"),
-            rows: report.instances.iter().map(number).collect(),
+            rows: numbers.into_iter().map(number).collect(),
             sum_label: visit.translate("Total"),
             sums: shown(&report.totals),
+            note,
         },
     ];
     if !report.categories.is_empty() {
@@ -94,6 +106,7 @@ pub(super) fn by_day(visit: &Visit, report: &PeriodReport) -> Table {
         rows: days.map(row).collect(),
         sum_label: visit.translate("Total"),
         sums: shown(&report.totals),
+        note: None,
     }
 }
 
@@ -111,7 +124,26 @@ fn by_category(visit: &Visit, report: &PeriodReport) -> Table {
         rows: report.categories.iter().map(row).collect(),
         sum_label: visit.translate("Total"),
         sums: cells::of_cost(visit, &report.totals.cost),
+        note: None,
     }
+}
+
+/// Returns the numbers that fit on the page, and a note if there are more.
+fn busiest_numbers<'a>(
+    visit: &Visit,
+    all: &'a [ReportInstance],
+) -> (Vec<&'a ReportInstance>, Option<String>) {
+    let mut numbers = Vec::from_iter(all);
+    if numbers.len() <= MAX_NUMBERS {
+        return (numbers, None);
+    }
+    numbers.sort_by_key(|number| Reverse(number.figures.total));
+    numbers.truncate(MAX_NUMBERS);
+    let note = visit.translate_with(
+        "This table shows only the numbers with the most messages. The total and the spreadsheet include all {}.",
+        all.len().grouped(),
+    );
+    (numbers, Some(note))
 }
 
 fn campaign_row(visit: &Visit, campaign: &ReportBatch, mut cells: Vec<Cell>) -> Row {

@@ -58,7 +58,7 @@ test("of many numbers, the page shows the busiest and the spreadsheet has all", 
   const site = await Site.start(context);
   const names = Array.from({ length: 101 }, (_, index) => `branch-${index}`);
   for (const instance_name of names)
-    await site.api("POST", "/instances", { instance_name, transport: "simulated" });
+    await site.api("POST", "/instances", { instance_name, transport: "simulator" });
   for (const instance of [...names, "branch-100"])
     await site.api("POST", "/messages/send", { instance, recipient: PEOPLE[0], content: "Hi" });
   await until("the totals", async () => (await site.api("GET", "/stats")).by_status.read === 102);

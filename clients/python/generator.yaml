@@ -9,6 +9,9 @@ additionalProperties:
   disallowAdditionalPropertiesIfNotPresent: false
 parameterNameMappings:
   from: from_
+# A field must not hide a method of pydantic's models.
+nameMappings:
+  copy: copy_
 globalProperties:
   apis: ""
   models: ""

@@ -21,3 +21,10 @@ assert Client and Batch and BulkMessageDict and not hasattr(zajil, "Nothing")
 
 def test_models_are_loaded_at_their_first_use() -> None:
     subprocess.run([sys.executable, "-c", PROGRAM], check=True)
+
+
+def test_no_model_warns_when_it_is_loaded() -> None:
+    program = "from zajil import *"
+    subprocess.run(
+        [sys.executable, "-W", "error::UserWarning", "-c", program], check=True
+    )

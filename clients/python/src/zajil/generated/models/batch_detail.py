@@ -8,9 +8,10 @@ import pprint
 import re  # noqa: F401
 import json
 
+from collections.abc import Mapping as _Mapping
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictFloat, StrictInt, StrictStr
-from typing import Any, ClassVar, Dict, List, Optional, Union
+from pydantic import AliasChoices, BaseModel, ConfigDict, Field, ModelWrapValidatorHandler as _ModelWrapValidatorHandler, StrictBool, StrictFloat, StrictInt, StrictStr, model_validator as _model_validator
+from typing import Any, ClassVar, Dict, List, Optional, Union, cast as _cast
 from typing_extensions import Annotated
 from zajil.generated.models.audience_check import AudienceCheck
 from zajil.generated.models.audience_mode import AudienceMode
@@ -50,7 +51,7 @@ class BatchDetail(BaseModel):
     audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
     audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the campaign.")
-    copy: Optional[BatchCopy] = Field(default=None, description="Set while Zajil copies its rows, and if that has failed.")
+    copy_: Optional[BatchCopy] = Field(default=None, validation_alias=AliasChoices("copy", "copy_"), serialization_alias="copy", description="Set while Zajil copies its rows, and if that has failed.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the campaign was created.")
     date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
@@ -124,6 +125,47 @@ class BatchDetail(BaseModel):
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "conversions", "copied", "copy_error", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting", "written_replies"]
 
+    @classmethod
+    def __preprocess_input_names(
+        cls,
+        obj: Any,
+        remove_hidden_storage_names: bool = True,
+    ) -> Any:
+        if not isinstance(obj, _Mapping):
+            return obj
+        obj = dict(obj)
+        if (
+            "copy" in obj
+            and "copy_" in obj
+        ):
+            raise ValueError(
+                "%s received both %r and %r"
+                % (
+                    cls.__name__,
+                    "copy",
+                    "copy_",
+                )
+            )
+        if "copy" not in obj and "copy_" in obj:
+            obj["copy"] = obj["copy_"]
+        obj.pop("copy_", None)
+        return obj
+
+    # Pydantic passes the model instance to wrap validators during assignment:
+    # https://docs.pydantic.dev/2.11/migration/#changes-to-validators
+    # Private names also keep inherited model validators distinct:
+    # https://docs.pydantic.dev/2.11/concepts/validators/#on-inheritance
+    @_model_validator(mode="wrap")
+    @classmethod
+    def __validate_input_names(
+        cls,
+        obj: Any,
+        handler: _ModelWrapValidatorHandler[Self],
+    ) -> Self:
+        if not isinstance(obj, cls):
+            obj = cls.__preprocess_input_names(obj)
+        return handler(obj)
+
     model_config = ConfigDict(
         validate_by_name=True,
         validate_by_alias=True,
@@ -172,9 +214,9 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
-        # override the default output from pydantic by calling `to_dict()` of copy
-        if self.copy:
-            _dict['copy'] = self.copy.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of copy_
+        if self.copy_:
+            _dict['copy'] = self.copy_.to_dict()
         # override the default output from pydantic by calling `to_dict()` of exclude
         if self.exclude:
             _dict['exclude'] = self.exclude.to_dict()
@@ -296,9 +338,9 @@ class BatchDetail(BaseModel):
         if self.auto_pause is None and "auto_pause" in self.model_fields_set:
             _dict['auto_pause'] = None
 
-        # set to None if copy (nullable) is None
+        # set to None if copy_ (nullable) is None
         # and model_fields_set contains the field
-        if self.copy is None and "copy" in self.model_fields_set:
+        if self.copy_ is None and "copy_" in self.model_fields_set:
             _dict['copy'] = None
 
         # set to None if country (nullable) is None
@@ -461,6 +503,14 @@ class BatchDetail(BaseModel):
 
         if not isinstance(obj, dict):
             return cls.model_validate(obj)
+
+        obj = _cast(
+            Dict[str, Any],
+            cls.__preprocess_input_names(
+                obj,
+                remove_hidden_storage_names=True,
+            ),
+        )
 
         _obj = cls.model_validate({
             "audience": Exclusion.from_dict(obj["audience"]) if obj.get("audience") is not None else None,

@@ -73,10 +73,6 @@ impl AccountDeletion {
     }
 
     async fn check_deletable(&self, id: AccountId) -> Result<(), Problem> {
-        // Version 0.6 could resume the account, and would drop the mark when it does.
-        if !self.node.is_upgraded().await {
-            return Err(problem::deletion_needs_upgrade());
-        }
         // Messages that only seem to wait would be cancelled, and be missing from the bill.
         if self.node.is_sending_held() {
             return Err(problem::deletion_during_restore());

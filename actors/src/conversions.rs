@@ -90,9 +90,6 @@ impl Conversions {
         instances: &[InstanceId],
         events: &[SiteEvent],
     ) -> Result<Vec<EventOutcome>, EngineError> {
-        if !self.node.is_upgraded().await {
-            return Err(EngineError::Unavailable(problem::events_await_upgrade()));
-        }
         let mut reports = Vec::new();
         for event in events {
             reports.push(Box::pin(self.report_one(account, instances, event)));

@@ -9,6 +9,7 @@ use zajil_cluster::{Cluster, Ownership};
 pub use zajil_cluster::{ClusterStatus, CutStatus, PeerStatus, Problem, ShardsStatus};
 use zajil_model::id::Shard;
 use zajil_model::time::Clock;
+use zajil_model::upgrade::AwaitedNode;
 pub use zajil_storage::query::{Breakdown, Figures, Origin};
 pub use zajil_storage::{
     Cursor, DayFilter, Health, ListFilter, ListPage, ListRequest, MessageRecord, RowWrite,
@@ -41,7 +42,7 @@ pub mod tables;
 pub(crate) mod upgrade;
 
 pub use server::OwnerRequestServer;
-pub use upgrade::JoinError;
+pub use upgrade::{FORMAT_7, JoinError};
 
 #[derive(Debug)]
 pub struct EnginePorts {
@@ -155,6 +156,12 @@ impl Engine {
     #[zajil_tasks::boxed]
     pub async fn is_upgraded(&self) -> bool {
         self.0.node.is_upgraded().await
+    }
+
+    /// Returns the nodes for which the cluster waits before it [is upgraded](Self::is_upgraded).
+    #[boxed]
+    pub async fn upgrade_awaits(&self) -> Result<Vec<AwaitedNode>, StoreError> {
+        self.0.node.upgrade_awaits().await
     }
 
     pub fn clock(&self) -> &Arc<dyn Clock> {

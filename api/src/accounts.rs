@@ -93,10 +93,6 @@ async fn update_account(call: &Call<UpdateAccount>) -> Answer<AccountSettings> {
         .change_campaign_settings(call.account, change)
         .await?;
     audit_fields(call);
-    let has_history = settings.earlier_prices.all().next().is_some();
-    if has_history && !prices.is_empty() && !call.is_upgraded().await {
-        call.warn([problem::earlier_prices_may_be_lost()]);
-    }
     call.warn(record::apply_stop_words(call, call.account, &of_record).await);
     let shown = show_account_settings(call, settings).await?;
     for (field, sent, limit) in [

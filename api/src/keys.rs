@@ -8,7 +8,7 @@ use zajil_contract::keys::{
     CreateApiKey, ListApiKeys, RevokeApiKey, RotateApiKey, ShownKey, UpdateApiKey,
 };
 use zajil_contract::time::{ApiTime, optional_time};
-use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT, Permission};
+use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT};
 use zajil_model::id::UserId;
 use zajil_model::problem;
 
@@ -88,7 +88,6 @@ async fn create_api_key(call: &Call<CreateApiKey>) -> Answer<ShownKey> {
         allowed_ips: body.allowed_ips.unwrap_or_default().0,
         allowed_instances,
     };
-    check_readable(call, &new.permissions).await?;
     let (key, text) = call.directory().create_key(call.account, new).await?;
     call.changed(key.id, Some(key.name.clone()));
     Ok(show_key(&key, Some(&text)))
@@ -106,9 +105,6 @@ async fn update_api_key(call: &Call<UpdateApiKey>) -> Answer<ShownKey> {
         report.add_error("rate_limit", problem::above_quota_cap(cap));
     }
     call.validate(report)?;
-    if let Some(permissions) = &change.permissions {
-        check_readable(call, permissions).await?;
-    }
     let mut key = call
         .directory()
         .update_key(call.account, call.id, change)
@@ -142,14 +138,6 @@ async fn rotate_api_key(call: &Call<RotateApiKey>) -> Answer<ShownKey> {
 
 fn user_of(caller: &Caller) -> Option<UserId> {
     caller.identity.user().map(|user| user.id)
-}
-
-/// Refuses permissions with which a node of 0.6 could not read the key.
-async fn check_readable(caller: &Caller, permissions: &BTreeSet<Permission>) -> Answer<()> {
-    if permissions.contains(&Permission::ReportConversions) && !caller.is_upgraded().await {
-        return Err(problem::conversions_await_upgrade().into());
-    }
-    Ok(())
 }
 
 async fn quota_cap(caller: &Caller) -> Answer<u64> {

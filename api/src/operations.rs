@@ -180,7 +180,10 @@ async fn callbackz(call: &OpsCall<Callbackz>) -> Answer<Nothing> {
 }
 
 async fn cluster(call: &OpsCall<GetClusterReport>) -> Answer<ClusterReport> {
-    Ok(status::report(&call.engine, call.state.is_draining()))
+    Ok(ClusterReport {
+        upgrade_awaits: status::upgrade_awaits(&call.engine).await,
+        ..status::report(&call.engine, call.state.is_draining())
+    })
 }
 
 async fn drain(call: &OpsCall<Drain>) -> Answer<Nothing> {

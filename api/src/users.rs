@@ -87,10 +87,6 @@ async fn update_user(call: &Call<UpdateUser>) -> Answer<AccountUser> {
     if is_by_admin && body.manages_accounts.is_some() {
         return Err(problem::manager_right_needs_token().into());
     }
-    // A node of 0.6 would ignore the account that the user names, and act in the user's own.
-    if body.manages_accounts == Some(true) && !call.is_upgraded().await {
-        return Err(problem::setting_needs_upgrade().into());
-    }
     let before = call.directory().user(call.account, call.id).await?;
     let was_manager = before.is_some_and(|user| user.manages_accounts);
     let unlinks = body.unlink == Some(true);

@@ -112,15 +112,18 @@ impl OwnershipStoreError {
     }
 }
 
-/// Addresses of a node, and its report about its links.
+/// What a node publishes about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
     pub node: NodeId,
     pub link: SocketAddr,
     /// Address of the API. `None` if it is not published to other nodes.
     pub api: Option<SocketAddr>,
-    /// `None` for a node of version 0.6. The report is not part of the lease row, because that
-    /// version could not declare a node dead whose lease row has a field that it does not know.
+    /// Not part of the lease row, whose bytes all versions compare. The row that a removed node of
+    /// version 0.6 or earlier has left has no report.
     #[serde(default)]
-    pub reach: Option<Reach>,
+    pub reach: Reach,
+    /// The newest stored format that the node reads. Versions up to 0.7 leave it out, so it is 0.
+    #[serde(default)]
+    pub format: u32,
 }

@@ -72,7 +72,7 @@ pub(crate) fn judge(
     drop(view);
 
     let others = nodes.iter().filter(|(id, _)| **id != me);
-    let others = others.filter(|(_, node)| node.role() == Some(Role::Aside));
+    let others = others.filter(|(_, node)| node.reach.role == Role::Aside);
     let mut aside: BTreeSet<NodeId> = others.map(|(id, _)| *id).collect();
     for node in &aside {
         if !shared.ports.ownership.has_stepped_aside(*node) {

@@ -12,6 +12,7 @@ use zajil_model::lease::{LeaseRow, NodeId, NodeState};
 use zajil_model::placement::reach::Role;
 use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::Mono;
+use zajil_model::upgrade::NEWEST_FORMAT;
 
 use crate::cluster::{ClusterPorts, Config};
 use crate::lease::ClusterError;
@@ -150,7 +151,8 @@ impl ClusterState {
             node: self.config.node,
             link: self.config.link,
             api: self.config.api,
-            reach: Some(reach),
+            reach,
+            format: NEWEST_FORMAT,
         }
     }
 

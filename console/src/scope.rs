@@ -75,14 +75,12 @@ impl Visit {
         Err(Failure::forbidden("other_account".into()))
     }
 
-    /// Where to send a browser that opens a plain path, such as a bookmark. During an upgrade it
-    /// stays there, because nodes of version 0.6 know only plain paths.
+    /// Where to send a browser that opens a plain path, such as a bookmark.
     pub(crate) fn address_in_own_account(&self) -> Option<String> {
         let session = self.session.as_ref()?;
         let opens_page =
             self.head.method == Method::GET && self.header("accept").contains("text/html");
-        let must_stay = session.upgrading && !session.manages_accounts;
-        (self.account.is_none() && opens_page && !must_stay)
+        (self.account.is_none() && opens_page)
             .then(|| address(Some(session.account_id), self.page()))
     }
 

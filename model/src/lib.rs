@@ -64,6 +64,7 @@ pub mod suppression;
 pub mod template;
 pub mod time;
 pub mod trial;
+pub mod upgrade;
 pub mod verdict;
 pub mod votes;
 pub mod wa_id;

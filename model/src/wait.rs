@@ -51,7 +51,7 @@ pub struct WaitStatus {
     pub newer_detail: Option<NewerDetail>,
 }
 
-/// Further details. They have a field of their own, because that is where a node of 0.6 reads them.
+/// Further details. They have a field of their own, because that is where a node of 0.7 reads them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NewerDetail {
     /// The batch of the row checks who still belongs to its audience.

@@ -36,6 +36,10 @@ const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
 const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Interval between checks whether all nodes are upgraded. What waits for that begins this much
+/// later at most.
+const UPGRADE_INTERVAL: Duration = Duration::from_secs(10);
+
 /// Interval at which interrupted searches of earlier replies are repeated. Finding them is one read.
 const SEARCHES_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -95,6 +99,7 @@ pub fn start(
         &(),
         collect_metrics,
     );
+    duties.every("upgrade_check", UPGRADE_INTERVAL, engine, check_upgrade);
     duties.every(
         "earlier_data",
         CONVERT_INTERVAL,
@@ -135,6 +140,10 @@ pub fn start(
 async fn collect_metrics((): ()) -> Result<Round, DutyError> {
     telemetry::collect_process();
     Ok(Round::Done)
+}
+
+async fn check_upgrade(engine: Engine) -> Result<Round, DutyError> {
+    Ok(until_complete(engine.upgrade_awaits().await?.is_empty()))
 }
 
 async fn convert_earlier_data(engine: Engine) -> Result<Round, DutyError> {

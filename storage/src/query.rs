@@ -155,7 +155,7 @@ pub struct TotalsFilter {
     #[serde(default)]
     pub by_sending: bool,
     /// Fills only [`Totals::breakdown`]. Has the days on which a price has changed, in ascending
-    /// order. A node of version 0.6 ignores it.
+    /// order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakdown: Option<Vec<Day>>,
 }
@@ -191,9 +191,6 @@ pub struct Totals {
     /// Only for a batch: its charges by the day of creation. Lacks those that version 0.6 counts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub charges_by_day: BTreeMap<Day, ResultCounts>,
-    /// The charges of the messages that are in no batch. Nodes of version 0.6 ask for them.
-    #[serde(default)]
-    pub single_charges: ResultCounts,
     /// Only for a batch: the cohorts that have unsettled rows.
     #[serde(default, rename = "zones")]
     pub cohorts: Vec<CohortBacklog>,
@@ -252,7 +249,6 @@ impl Totals {
         self.failures_by_instance.extend(part.failures_by_instance);
         self.held_back += part.held_back;
         self.results.add_all(&part.results);
-        self.single_charges.add_all(&part.single_charges);
         for (day, charges) in &part.charges_by_day {
             self.add_charges_of(*day, charges);
         }

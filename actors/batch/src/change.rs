@@ -39,7 +39,6 @@ impl Batches {
         record: &BatchRecord,
         settings: BatchSettings,
     ) -> Result<BatchUpdate, BatchError> {
-        self.check_auto_retry(settings.rules.retry_declined).await?;
         let (account, id, after) = (record.account, record.id, record.life.commands);
         self.ask_owner(
             id,

@@ -164,7 +164,6 @@ impl Batches {
     ) -> Result<BatchRecord, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
-        self.check_auto_retry(new.rules.retry_declined).await?;
         let senders = self.senders_of(account, &new.instances).await?;
         Ok(new.into_record(self.new_id(id).await?, account, senders, now))
     }

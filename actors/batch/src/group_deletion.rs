@@ -13,22 +13,15 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches};
 
 impl Batches {
-    /// Call this before a group is deleted. Until the cluster `is_upgraded`, a draft keeps its group,
-    /// because a node of 0.6 would drop the note.
+    /// Call this before a group is deleted.
     ///
     /// # Errors
     /// `NotPossible` if a batch still needs the group.
     #[boxed]
-    pub async fn release_group(
-        &self,
-        account: AccountId,
-        group: i64,
-        is_upgraded: bool,
-    ) -> Result<(), BatchError> {
+    pub async fn release_group(&self, account: AccountId, group: i64) -> Result<(), BatchError> {
         let mut records = self.active_records(account).await?;
         records.retain(|record| record.depends_on(group));
-        let keeps_group = |record: &&BatchRecord| !is_upgraded || !record.is_idle_draft();
-        if let Some(record) = records.iter().find(keeps_group) {
+        if let Some(record) = records.iter().find(|record| !record.is_idle_draft()) {
             return Err(problem::group_in_use(record.id).into());
         }
         for id in records.iter().map(|record| record.id) {

@@ -35,16 +35,6 @@ impl Batches {
         Ok(view)
     }
 
-    /// Removes the mark. If the batch is a retry, also seals it.
-    #[boxed]
-    pub async fn end_copy(
-        &self,
-        record: &BatchRecord,
-        audience: &Audience,
-    ) -> Result<BatchView, BatchError> {
-        self.mark_copy(MarkCopy::new(record, audience, true)).await
-    }
-
     /// Removes the mark of a copy that has added no row, and forgets its sources. `record` is the
     /// batch as it was before the copy.
     #[boxed]
@@ -70,6 +60,8 @@ owner_request!(
         account: AccountId,
         id: BatchId,
         audience: Audience,
+        /// Removes the mark, and seals a retry. Except to undo a copy, only a node of 0.7 asks for
+        /// that, if it began the copy before its own upgrade was finished.
         is_done: bool,
         /// Set if the copy is undone: the sources that the batch had before.
         #[serde(default)]

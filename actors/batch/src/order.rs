@@ -8,16 +8,11 @@
 //! | The task reads the rows, and stores them with a bookmark. | [`rows`], [`list`], [`copy`] |
 //! | One change of the batch ends the order, and starts the batch. | [`steps`] |
 //! | A request may wait for the result. | [`wait`] |
-//!
-//! A node of version 0.6 would drop an order. Until all nodes are upgraded, the order is therefore
-//! not stored, and the node that has the request runs the same copy itself.
 
 use std::fmt;
-use std::sync::Arc;
 
 use futures_util::TryStreamExt as _;
 use zajil_actors_records::media::MediaLibrary;
-use zajil_actors_runtime::context::NodeContext;
 use zajil_model::batch::order::{Order, StoredList};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
@@ -37,9 +32,6 @@ pub mod wait;
 /// What orders need of their node.
 #[boxed]
 pub trait OrderPorts: Send + Sync + fmt::Debug {
-    /// Whether no node of version 0.6 is left.
-    async fn is_upgraded(&self) -> bool;
-
     /// Returns `None` if the file is no longer stored.
     async fn read_list(
         &self,
@@ -53,16 +45,11 @@ pub trait OrderPorts: Send + Sync + fmt::Debug {
 
 #[derive(Debug)]
 pub struct NodeOrderPorts {
-    pub node: Arc<NodeContext>,
     pub media: MediaLibrary,
 }
 
 #[boxed]
 impl OrderPorts for NodeOrderPorts {
-    async fn is_upgraded(&self) -> bool {
-        self.node.is_upgraded().await
-    }
-
     async fn read_list(
         &self,
         account: AccountId,

@@ -152,10 +152,6 @@ impl LocalUpload {
         // Whether rows get zones can change until the lock is held.
         let record = shared.record();
         let wording = Wording::parse(&record.text);
-        // A node of 0.6 may have created the batch, and would send the stand-in for the token.
-        if wording.names_token() && !batches.0.ports.orders.is_upgraded().await {
-            return Err(problem::conversions_await_upgrade().into());
-        }
         let channels = channels(&batches.0.ports.directory, &record);
         let mut upload = Self {
             ports: batches.0.ports.clone(),

@@ -3,38 +3,42 @@
 //! Whatever a node of an earlier format would misread waits for [`NodeContext::is_upgraded`]. That
 //! is the only way to ask, because asking the running nodes would overlook a frozen one.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::lease::NodeState;
-use zajil_model::time::{Clock, Mono};
-use zajil_storage::Table;
-use zajil_tasks::Tasks;
+use zajil_cluster::{Member, OwnershipStore as _, OwnershipStoreError};
+use zajil_model::lease::{Incarnation, NodeId, NodeState};
+use zajil_model::time::{Clock, Timestamp};
+use zajil_model::upgrade::{self, AwaitedNode, NEWEST_FORMAT, NodeVersion};
+use zajil_storage::{StoreError, Table, WriteResult};
+use zajil_tasks::{Tasks, boxed, try_join_all};
 
-use super::EngineError;
 use super::context::NodeContext;
 use super::read_cache::{Lifetime, ReadCache};
-use super::shard_router::owner_request;
-use crate::rows::{Kept, Personal, TypedTable, read_all};
-
-/// Number of the newest stored format that this version reads.
-const NEWEST_FORMAT: u32 = 7;
+use super::shard_router::{StoredOwnership, owner_request};
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// A node that needs longer is asked again at the next check.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// An older node that has crashed or is frozen joins again by itself. After this time, it is taken
-/// to be removed.
-const ABSENT_FOR_GOOD: Duration = Duration::from_secs(3_600);
-
 /// Says that [`UpgradeCheck`] has passed, so that a node which fails later does not delay it again.
 pub const UPGRADED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
-    "mark of the upgrade from 0.6",
+    "mark of the upgrade from 0.7",
     Kept::Forever("one row says that a step was done"),
     Personal::No,
 )
-.prefixed("format_7");
+.prefixed("format_8");
+
+/// When a node was first found without a lease, by its id and its incarnation. So all nodes count
+/// the same wait, and a node that returns and fails again gets a new one.
+pub const ABSENT_SINCE: TypedTable<(), (NodeId, u64), Timestamp> = TypedTable::new(
+    Table::Members,
+    "absence of a node during an upgrade",
+    Kept::Forever("an upgrade adds about one row for each node"),
+    Personal::No,
+)
+.prefixed("absent");
 
 owner_request!(
     /// Asks a node for the newest stored format that it reads.
@@ -50,16 +54,14 @@ owner_request!(
 /// The state behind [`NodeContext::is_upgraded`].
 #[derive(Debug)]
 pub(crate) struct UpgradeCheck {
-    has_passed: ReadCache<(), bool>,
-    /// When this node has first found that only nodes without a lease may still be older.
-    awaits_absent_since: OnceLock<Mono>,
+    /// Keeps an error like a result, so that a store which fails gets no more reads.
+    awaited: ReadCache<(), Result<Vec<AwaitedNode>, StoreError>>,
 }
 
 impl UpgradeCheck {
     pub(crate) fn new(clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
-            has_passed: ReadCache::new(1, Lifetime::SETTINGS, clock, tasks),
-            awaits_absent_since: OnceLock::new(),
+            awaited: ReadCache::new(1, Lifetime::SETTINGS, clock, tasks),
         }
     }
 }
@@ -68,41 +70,86 @@ impl NodeContext {
     /// Whether the nodes of earlier formats have left for good. A node that does not respond may be
     /// one of them. Once the result is `true`, it stays so, because a cluster cannot go back.
     pub async fn is_upgraded(self: &Arc<Self>) -> bool {
+        let awaited = self.upgrade_awaits().await;
+        awaited.is_ok_and(|nodes| nodes.is_empty())
+    }
+
+    /// Returns the nodes that keep [`is_upgraded`](Self::is_upgraded) from being `true`.
+    #[boxed]
+    pub async fn upgrade_awaits(self: &Arc<Self>) -> Result<Vec<AwaitedNode>, StoreError> {
+        let cache = &self.upgrade.awaited;
+        if matches!(cache.peek(&()), Some(Ok(nodes)) if nodes.is_empty()) {
+            return Ok(Vec::new());
+        }
         let check = || {
             let node = Arc::clone(self);
-            async move { Ok(check(&node).await == Ok(true)) }
+            async move { Ok(check(&node).await) }
         };
-        let has_passed = &self.upgrade.has_passed;
-        has_passed.peek(&()) == Some(true) || has_passed.get(&(), check).await == Ok(true)
+        cache.get(&(), check).await?
     }
 }
 
-async fn check(node: &NodeContext) -> Result<bool, EngineError> {
+/// Reads the members from the store, because this node may not have joined its cluster yet.
+async fn check(node: &NodeContext) -> Result<Vec<AwaitedNode>, StoreError> {
     let mark = UPGRADED.row((), ());
     if node.ownership.is_alone() || mark.get(&*node.store).await?.is_some() {
-        return Ok(true);
+        return Ok(Vec::new());
     }
-    if !live_nodes_read_newest(node).await? {
-        return Ok(false);
+    let rows = StoredOwnership::new(node.store.clone(), node.clock.clone());
+    // This is the clock of the database, so it does not matter which node runs the check.
+    let now = rows.clock().await.map_err(unreadable)?;
+    let mut others = rows.members().await.map_err(unreadable)?;
+    others.retain(|member| member.node != node.ownership.node());
+    let mut asked = Vec::new();
+    for member in &others {
+        asked.push(version_of(node, &rows, member, now));
     }
-    let (leases, now) = (node.lease_rows().await?, node.clock.mono());
-    if leases.values().any(|lease| lease.state == NodeState::Dead)
-        && now.since(*node.upgrade.awaits_absent_since.get_or_init(|| now)) < ABSENT_FOR_GOOD
-    {
-        return Ok(false);
+    let versions = others.iter().zip(try_join_all(asked).await?);
+    let awaited = Vec::from_iter(
+        versions.filter_map(|(member, version)| upgrade::awaited(member.node, version, now)),
+    );
+    if awaited.is_empty() {
+        mark.set(&*node.store, &()).await?;
     }
-    mark.set(&*node.store, &()).await?;
-    Ok(true)
+    Ok(awaited)
 }
 
-async fn live_nodes_read_newest(node: &NodeContext) -> Result<bool, EngineError> {
-    let mut calls = Vec::new();
-    for other in node.other_live_nodes().await? {
-        calls.push(
-            node.shard_router
-                .call_node(other, &GetStoredFormat {}, TIMEOUT),
-        );
+async fn version_of(
+    node: &NodeContext,
+    rows: &StoredOwnership,
+    member: &Member,
+    now: Timestamp,
+) -> Result<NodeVersion, StoreError> {
+    let lease = rows.read_lease(member.node).await.map_err(unreadable)?;
+    if lease.is_some_and(|lease| lease.state != NodeState::Dead) {
+        // The member row is not enough: a newer program writes it before the older one has ended.
+        let router = &node.shard_router;
+        let format = router.call_node(member.node, &GetStoredFormat {}, TIMEOUT);
+        return Ok(format.await.map_or(NodeVersion::Silent, NodeVersion::Told));
     }
-    let formats = read_all(calls).await?;
-    Ok(formats.into_iter().all(|format| format >= NEWEST_FORMAT))
+    let incarnation = lease.map(|lease| lease.incarnation).unwrap_or_default();
+    Ok(NodeVersion::Absent {
+        last_format: member.format,
+        since: absent_since(node, member.node, incarnation, now).await?,
+    })
+}
+
+async fn absent_since(
+    node: &NodeContext,
+    absent: NodeId,
+    incarnation: Incarnation,
+    now: Timestamp,
+) -> Result<Timestamp, StoreError> {
+    let row = ABSENT_SINCE.row((), (absent, incarnation.0));
+    if let Some(since) = row.get(&*node.store).await? {
+        return Ok(since);
+    }
+    Ok(match node.store.write(vec![row.insert(&now)]).await? {
+        WriteResult::Applied => now,
+        WriteResult::Conflict { current, .. } => row.decode(&current)?.unwrap_or(now),
+    })
+}
+
+fn unreadable(error: OwnershipStoreError) -> StoreError {
+    StoreError::io(error.action, error.reason)
 }

@@ -52,8 +52,6 @@ impl Callbacks {
             tracing::warn!(instance = %instance.id, %error, "cannot count replies for their campaigns");
             Vec::new()
         });
-        // A node of 0.6 cannot read the results `Wrote` and `Reacted`.
-        let notes_writing = rows.iter().any(Option::is_some) && self.node.is_upgraded().await;
         let (mut found, mut seen) = (Attribution::default(), FxHashSet::default());
         for ((reply, request), row) in replies.iter().zip(requests).zip(rows) {
             found
@@ -61,12 +59,7 @@ impl Callbacks {
                 .push(row.as_ref().and_then(|row| row.chunk.queue.batch()));
             let Some(row) = row else { continue };
             let (id, at, mut after) = (row.id(), reply.at(), row.state.results);
-            results(reply, request.as_ref())
-                .filter(|result| {
-                    notes_writing
-                        || !matches!(result, MessageResult::Wrote | MessageResult::Reacted)
-                })
-                .for_each(|result| after.add(result, at));
+            results(reply, request.as_ref()).for_each(|result| after.add(result, at));
             let news = after
                 .since(row.state.results)
                 .filter(|result| seen.insert((id, *result)));

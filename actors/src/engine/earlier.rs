@@ -31,9 +31,7 @@ impl Engine {
         }
         let has_attempts = Box::pin(self.convert_attempts()).await?;
         let has_replies = Box::pin(self.index_replies()).await?;
-        // This stores the mark that `prepare_to_join` looks for.
-        let is_upgraded = self.is_upgraded().await;
-        Ok(result? && has_attempts && has_replies && is_upgraded)
+        Ok(result? && has_attempts && has_replies)
     }
 
     async fn index_replies(&self) -> Result<bool, DirectoryError> {

@@ -276,7 +276,6 @@ async fn start_batches(
         opt_outs: opt_outs.clone(),
         instances: Arc::new(instances.clone()),
         orders: Arc::new(NodeOrderPorts {
-            node: node.clone(),
             media: media.clone(),
         }),
         shard_router: node.shard_router.clone(),

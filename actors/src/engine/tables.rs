@@ -357,9 +357,11 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
         runtime::shard_router::ownership_store::OWNERS.declaration,
         Nobody,
     ),
+    (runtime::stored_format::ABSENT_SINCE.declaration, Nobody),
     (runtime::stored_format::UPGRADED.declaration, Nobody),
     (upgrade::FORMAT_5.declaration, Nobody),
     (upgrade::FORMAT_6.declaration, Nobody),
+    (upgrade::FORMAT_7.declaration, Nobody),
     (inbound::without_taps::COMPLETE.declaration, Nobody),
 ];
 

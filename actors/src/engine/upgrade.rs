@@ -1,18 +1,31 @@
 //! Checks the versions of the other nodes before this node joins.
 //!
-//! This version and version 0.6 both read format 6, which older versions do not. A node joins only
-//! if no older node is running, so the engine can use format 6 from its first write.
+//! This version and version 0.7 both read format 7, which older versions do not. A node joins only
+//! if no older node is running, so the engine can use format 7 from its first write.
+//!
+//! A node of 0.7 behaves as if 0.6 were still running until it finds the mark [`FORMAT_7`]. This
+//! version cannot do that, so it does not join such a node.
 
 use zajil_cluster::OwnershipStoreError;
 use zajil_cluster::link::{HandshakeError, LinkError};
 use zajil_model::lease::NodeId;
+use zajil_model::upgrade::NEWEST_FORMAT;
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::{boxed, join_all};
 
 use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership};
-use crate::runtime::stored_format::{GetStoredFormat, UPGRADED};
+use crate::runtime::stored_format::GetStoredFormat;
+
+/// Version 0.7 and this one store this mark when all nodes before 0.7 have left.
+pub const FORMAT_7: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of the upgrade from 0.6",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("format_7");
 
 /// Version 0.6 stores this mark when all nodes before it have left.
 pub(crate) const FORMAT_6: TypedTable<(), (), ()> = TypedTable::plain(
@@ -54,13 +67,19 @@ pub(crate) const FORMAT_3: TypedTable<(), (), u32> = TypedTable::plain(
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     #[error(
-        "node {} runs version 0.5 or older: upgrade a running cluster one version at a time, to 0.6 \
+        "node {} runs version 0.6 or older: upgrade a running cluster one version at a time, to 0.7 \
          before this one, or stop all older nodes first",
         .0.0
     )]
     TooOld(NodeId),
     #[error(
-        "node {} is running and may have version 0.5 or older, but it does not tell ({reason}): let \
+        "node {} runs version 0.7, and has not finished the upgrade from 0.6, which waits up to an \
+         hour for stopped nodes: start this node again later, or stop all older nodes first",
+        .0.0
+    )]
+    UnfinishedUpgrade(NodeId),
+    #[error(
+        "node {} is running and may have version 0.6 or older, but it does not tell ({reason}): let \
          this node reach its cluster.link, or stop it",
         node.0
     )]
@@ -72,11 +91,12 @@ pub enum JoinError {
 }
 
 impl Engine {
-    /// Checks that no node of version 0.5 or older is running. Call this before the node joins its
+    /// Checks that no node of version 0.6 or older is running. Call this before the node joins its
     /// cluster, serves requests or runs its maintenance.
     ///
     /// # Errors
-    /// Such a node runs, or a running node does not tell its version.
+    /// Such a node runs, a running node does not tell its version, or a node of 0.7 still expects
+    /// such nodes.
     #[boxed]
     pub async fn prepare_to_join(&self) -> Result<(), JoinError> {
         let node = &self.0.node;
@@ -84,7 +104,7 @@ impl Engine {
         let leases = ownership.leases().await?;
         let asked = leases
             .iter()
-            .map(|(member, _)| self.ask_version(member.node));
+            .map(|(member, _)| self.check_version(member.node));
         let mut silent = Vec::new();
         for (lease, response) in leases.iter().zip(join_all(asked).await) {
             match response {
@@ -95,40 +115,47 @@ impl Engine {
         }
         // With the mark, the old nodes have left: a silent node must not prevent every restart.
         // Without it, only the leases tell a node that has crashed from one that is cut off.
-        while !self.has_format_mark().await?
-            && let Some(live) = ownership.find_live(&silent).await?
-        {
+        while !self.has_format_mark().await? {
+            let Some(live) = ownership.find_live(&silent).await? else {
+                // A node of 0.7 that starts from now on must not wait for nodes of 0.6.
+                return Ok(FORMAT_7.row((), ()).set(self.rows(), &()).await?);
+            };
             if !self.has_format_mark().await? {
-                self.ask_version(live.node).await?;
+                self.check_version(live.node).await?;
             }
             silent.retain(|(member, _)| member.node != live.node);
         }
         Ok(())
     }
 
-    /// The link compares the versions when it connects, so any response will do.
-    async fn ask_version(&self, node: NodeId) -> Result<(), JoinError> {
+    /// The link compares the versions when it connects, and refuses those before 0.7.
+    async fn check_version(&self, node: NodeId) -> Result<(), JoinError> {
         let router = &self.0.node.shard_router;
-        match router.send(node, &GetStoredFormat {}, READ_TIMEOUT).await {
-            Ok(_) => Ok(()),
+        let reply = match router.send(node, &GetStoredFormat {}, READ_TIMEOUT).await {
+            Ok(reply) => reply,
             Err(LinkError::HandshakeFailed {
                 error: HandshakeError::TooOld,
                 ..
-            }) => Err(JoinError::TooOld(node)),
-            Err(reason) => Err(JoinError::UnknownVersion { node, reason }),
+            }) => return Err(JoinError::TooOld(node)),
+            Err(reason) => return Err(JoinError::UnknownVersion { node, reason }),
+        };
+        let format = zajil_msgpack::from_slice::<u32>(&reply);
+        if format.is_ok_and(|format| format >= NEWEST_FORMAT) || self.has_format_mark().await? {
+            return Ok(());
         }
+        Err(JoinError::UnfinishedUpgrade(node))
     }
 
     async fn has_format_mark(&self) -> Result<bool, StoreError> {
-        Ok(UPGRADED.row((), ()).get(self.rows()).await?.is_some()
-            || FORMAT_6.row((), ()).get(self.rows()).await?.is_some())
+        Ok(FORMAT_7.row((), ()).get(self.rows()).await?.is_some())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rows::testing::assert_key;
+    use crate::rows::testing::{ONE, assert_key};
+    use crate::runtime::stored_format::{ABSENT_SINCE, UPGRADED};
 
     #[test]
     fn stored_keys_stay_the_same() {
@@ -137,6 +164,9 @@ mod tests {
         assert_key(&fourth, Table::Meta, &[b"format_4"], &[]);
         assert_key(&FORMAT_5.row((), ()).key, Table::Meta, &[b"format_5"], &[]);
         assert_key(&FORMAT_6.row((), ()).key, Table::Meta, &[b"format_6"], &[]);
-        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_7"], &[]);
+        assert_key(&FORMAT_7.row((), ()).key, Table::Meta, &[b"format_7"], &[]);
+        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_8"], &[]);
+        let absent = ABSENT_SINCE.row((), (NodeId(1), 1)).key;
+        assert_key(&absent, Table::Members, &[b"absent"], &[ONE, ONE]);
     }
 }

@@ -7,7 +7,6 @@ use tokio::time::sleep;
 use zajil_actors::directory::users::USERS;
 use zajil_actors::directory::{AuthError, NewKey, Permission, Role};
 use zajil_actors::engine::Engine;
-use zajil_actors::runtime::stored_format::GetStoredFormat;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::lifecycle::Status;
@@ -16,7 +15,7 @@ use zajil_storage::{RowKey, RowWrite, Table};
 
 use crate::support::batches::{new_batch, rows};
 use crate::support::deletion::{delete_account, finish_deletions, suspend, usage};
-use crate::support::test_cluster::{CallFault, TestCluster};
+use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second};
 
 /// More rows than two pages of a scan have.
@@ -194,16 +193,4 @@ async fn another_node_finishes_the_deletion_of_a_sending_account() {
     let figures = usage(&other, account).await.by_instance.into_values();
     let cancelled = figures.map(|figures| figures.counts[Status::Cancelled as usize]);
     assert_eq!(cancelled.sum::<u64>(), 600 - sent);
-}
-
-#[tokio::test(start_paused = true)]
-async fn deletion_is_refused_while_a_node_may_be_older() {
-    let cluster = TestCluster::new(2).await;
-    cluster.set_fault::<GetStoredFormat>(2, CallFault::PreviousFormat);
-    let (account, engine) = (cluster.account().await, cluster.engine(1));
-    suspend(engine, account).await;
-
-    let refused = engine.account_deletion().delete(account).await;
-
-    assert_eq!(refused, Err(problem::deletion_needs_upgrade()));
 }

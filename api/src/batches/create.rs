@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use zajil_actors::batch::{
     self, BatchText, BatchView, CampaignRequest, PlannedBatch, Provenance, Recipients,
-    UploadReport, Wording,
 };
 use zajil_actors::engine::RowWrite;
 use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, check_new_batch};
@@ -55,7 +54,7 @@ pub(super) async fn store_campaign(
     planned: PlannedBatch,
     provenance: Provenance,
     along: Vec<RowWrite>,
-) -> Answer<Option<UploadReport>> {
+) -> Answer<()> {
     let (id, starts) = (planned.record.id, planned.order.start == Start::Wanted);
     let provenance = Provenance {
         author: Some(author(call)),
@@ -65,12 +64,12 @@ pub(super) async fn store_campaign(
         .batches()
         .create_planned(planned, &provenance, along)
         .await;
-    let report = created.map_err(|error| call.doubting(error))?;
+    created.map_err(|error| call.doubting(error))?;
     call.changed(id, None);
     if starts {
         call.changed_as(AuditAction::BatchStarted, id, None);
     }
-    Ok(report)
+    Ok(())
 }
 
 /// Shows a new batch once it has its rows, or else after a moment, with the progress of its copy.
@@ -126,9 +125,8 @@ async fn create(
         planned.record.id,
         call.batches().try_first_rows(&planned).await?,
     );
-    let report = store_campaign(call, planned, Provenance::default(), Vec::new()).await?;
+    store_campaign(call, planned, Provenance::default(), Vec::new()).await?;
     call.warn(warnings);
-    call.warn(report.into_iter().flat_map(|report| report.warnings));
     let shown = show_created(call, id).await?;
     call.warn(early.into_iter().filter(|_| shown.batch.incomplete));
     Ok(shown)
@@ -236,11 +234,6 @@ pub(super) async fn complete_batch(
     }
     warnings.extend(Box::pin(translations.apply(caller, &senders, &mut text, last_attempt)).await?);
     text.variables = body.template_variables.unwrap_or_default().0;
-    // A node of 0.6 would send the stand-in for the token.
-    let names_token = Wording::parse(&text).names_token();
-    if names_token && !caller.is_upgraded().await {
-        return Err(problem::conversions_await_upgrade().into());
-    }
     text.purpose = body.purpose;
     text.only = body.only.unwrap_or_default().0;
     text.date_order = body.date_order;

@@ -82,10 +82,8 @@ async fn create(
         };
     }
     let id = planned.record.id;
-    let report = match store_campaign(call, planned, provenance, Vec::new()).await? {
-        Some(report) => report,
-        None => batches.await_order(call.account, id).await?,
-    };
+    store_campaign(call, planned, provenance, Vec::new()).await?;
+    let report = batches.await_order(call.account, id).await?;
     let [before, after] =
         [old.progress, report.upload.progress].map(|rows| rows.without_withdrawn().accepted);
     call.warn(report.warnings);

@@ -124,10 +124,6 @@ impl SourceLookup<'_> {
         if !groups.is_empty() {
             return wrong(problem::all_contacts_with_groups());
         }
-        // A node of 0.6 would ignore the field, and drop it when it stores the batch.
-        if !self.caller.is_upgraded().await {
-            return Err(problem::all_contacts_await_upgrade().into());
-        }
         let (directory, account) = (self.caller.directory(), self.caller.account);
         let mut contacts = directory.scan_contacts(account, None, None).await?;
         if contacts.next_page(1).await?.is_empty() {
@@ -152,12 +148,6 @@ impl SourceLookup<'_> {
         record.check_not_replaced()?;
         if !self.is_exclusion() {
             require_copyable(self.caller, &record)?;
-        }
-        // A node of 0.6 could not read the batch.
-        if matches!(rows.outcome, RowOutcome::Clicked | RowOutcome::Converted)
-            && !self.caller.is_upgraded().await
-        {
-            return Err(problem::conversions_await_upgrade().into());
         }
         let is_last_tap = rows.outcome == RowOutcome::LastTapped;
         if rows.button.is_some() && rows.outcome != RowOutcome::Tapped && !is_last_tap {

@@ -59,10 +59,6 @@ impl GivenTranslations {
         let translations = chosen.languages.iter_mut();
         let translations = Vec::from_iter(translations.flat_map(|all| &mut all.translations));
         for (translation, file) in translations.into_iter().zip(files) {
-            // A node of 0.6 would ignore these values, and drop them when it stores the batch.
-            if (file.is_some() || !translation.values.is_empty()) && !caller.is_upgraded().await {
-                return Err(problem::translations_await_upgrade().into());
-            }
             if let Some(file) = file {
                 let file = file.take(caller, senders, last_attempt).await?;
                 translation.values.media = Some(Box::new(file));

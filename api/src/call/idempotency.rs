@@ -75,10 +75,6 @@ impl Context {
                 Creation::New(Some(id))
             });
         }
-        // A node of 0.6 would take the reservation for a response.
-        if !self.is_upgraded().await {
-            return Ok(Creation::New(None));
-        }
         let id = self.batches().new_id(None).await?;
         ticket.reserve_batch(id).await?;
         Ok(Creation::New(Some(id)))

@@ -61,8 +61,7 @@ pub(super) async fn delete_contact_group(call: &Call<DeleteContactGroup>) -> Ans
     if clears {
         call.rows().disk_pressure().require_none()?;
     }
-    let (batches, is_upgraded) = (call.batches(), call.is_upgraded().await);
-    batches.release_group(account, id, is_upgraded).await?;
+    call.batches().release_group(account, id).await?;
     if clears {
         let cleared = directory.clear_group(account, id).await;
         cleared.inspect_err(|_| call.may_have_changed())?;

@@ -38,11 +38,6 @@ pub(crate) async fn change<S>(
     before: &Account,
     body: &AccountChange,
 ) -> Answer<AccountDetail> {
-    let limits = [body.max_instances, body.max_daily_cap];
-    // A node of 0.6 would not enforce these limits, and would drop them with its next change.
-    if limits.iter().flatten().any(|max| max.0 > 0) && !call.is_upgraded().await {
-        return Err(problem::setting_needs_upgrade().into());
-    }
     let caller = call.acting_for(before.id).await?;
     let account = record::change(call, before.id, body).await?;
     let detail = differences(before, &account);

@@ -87,11 +87,10 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
     {
         totals = call.batches().totals(batch).await?;
     }
-    let is_upgraded = call.is_upgraded().await;
     let listing = Listing {
         api: call,
         account,
-        wanted: query.wanted(batch.as_ref(), &totals, is_upgraded),
+        wanted: query.wanted(batch.as_ref(), &totals),
         query,
         totals,
     };
@@ -150,7 +149,7 @@ impl Query {
         }
     }
 
-    fn wanted(&self, batch: Option<&BatchRecord>, totals: &Totals, is_upgraded: bool) -> DayFilter {
+    fn wanted(&self, batch: Option<&BatchRecord>, totals: &Totals) -> DayFilter {
         let mut wanted = DayFilter {
             statuses: Status::ALL.into(),
             failure: self.failure,
@@ -161,12 +160,6 @@ impl Query {
             None => {}
             Some(Figure::Status(status)) => wanted.statuses = vec![status],
             Some(Figure::Statuses(statuses)) => wanted.statuses = statuses.into(),
-            // A node of 0.6 cannot read these results, which no message has while it runs.
-            Some(Figure::Result(MessageResult::Clicked | MessageResult::Converted))
-                if !is_upgraded =>
-            {
-                wanted.results = Some(Vec::new());
-            }
             Some(Figure::Result(result)) => wanted.results = Some(vec![result]),
             Some(figure @ (Figure::Taps | Figure::LastTaps)) => {
                 let labels = batch

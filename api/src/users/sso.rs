@@ -20,11 +20,11 @@ pub(super) async fn list_methods(call: &Call<GetSignInMethods, Visitor>) -> Answ
 }
 
 pub(super) async fn start(call: &Call<StartSso, Visitor>) -> Answer<SsoAttempt> {
-    Ok(ready(call).await?.provider.start().await?)
+    Ok(configured(call)?.provider.start().await?)
 }
 
 pub(super) async fn finish(call: &Call<FinishSso, Visitor>) -> Answer<Session> {
-    let (sso, directory) = (ready(call).await?, call.directory());
+    let (sso, directory) = (configured(call)?, call.directory());
     let ProvenClaims {
         claimant,
         lacks_user_info,
@@ -81,13 +81,8 @@ pub(super) fn has_claimed_role(api: &ApiState, user: &User) -> bool {
     user.has_claimed_role && sso.is_some_and(|sso| sso.account.is_some())
 }
 
-async fn ready(api: &ApiState) -> Answer<&SingleSignOn> {
-    let sso = api.config.sso.as_ref().ok_or_else(problem::sso_off)?;
-    // A node of 0.6 drops the subject when it changes a user, and the address could then link again.
-    if !api.is_upgraded().await {
-        return Err(problem::sso_needs_upgrade().into());
-    }
-    Ok(sso)
+fn configured(api: &ApiState) -> Answer<&SingleSignOn> {
+    Ok(api.config.sso.as_ref().ok_or_else(problem::sso_off)?)
 }
 
 async fn identify(call: &Call<FinishSso, Visitor>, sso: &SingleSignOn) -> Answer<ProvenClaims> {

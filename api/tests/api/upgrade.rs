@@ -1,27 +1,24 @@
-//! Tests of what has to wait while a node of the cluster may still have version 0.6.
+//! Tests of a cluster in which a node may still have the previous version.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
-use zajil_actors::batch::{BatchText, NewBatch};
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::membership::fake::{FakeGossip, peer};
 use zajil_cluster::{
     Cluster, ClusterPorts, Config, Member, NoIncarnationStore, OwnershipStore, RenewalMode,
 };
-use zajil_model::batch::BatchRules;
+use zajil_contract::time::ApiTime;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_model::placement::reach::Reach;
+use zajil_model::upgrade::ABSENT_FOR_GOOD;
 use zajil_tasks::Tasks;
 
-use crate::audience_checks::{CLUB, fates};
-use crate::audiences::{batch, create};
-use crate::batches::upload;
-use crate::contacts::import;
+use crate::operations::ask;
 use crate::support::{TestClock, TestServer};
-use crate::whole_campaigns::to_club;
 
 /// The other node is down, so nobody knows its version.
 async fn beside_absent_node(tasks: &Tasks) -> TestServer {
@@ -41,7 +38,8 @@ async fn beside_absent_node(tasks: &Tasks) -> TestServer {
             node,
             link,
             api: None,
-            reach: None,
+            reach: Reach::default(),
+            format: 0,
         })
         .await
         .unwrap();
@@ -65,182 +63,18 @@ async fn beside_absent_node(tasks: &Tasks) -> TestServer {
 }
 
 #[tokio::test(start_paused = true)]
-async fn managers_and_limits_wait_for_the_upgrade() {
+async fn cluster_report_names_the_awaited_node_until_its_time() {
     let tasks = Tasks::new();
     let server = beside_absent_node(&tasks).await;
-    let (user, _) = server.user("admin").await;
-
-    for (path, change) in [
-        (user.as_str(), json!({ "manages_accounts": true })),
-        ("/accounts/default", json!({ "max_instances": 1 })),
-        ("/accounts/default", json!({ "max_daily_cap": 1 })),
-    ] {
-        let response = server.dashboard("PATCH", path, change).await;
-
-        assert!(response.has_cause("setting_needs_upgrade"), "{path}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn no_becomes_an_opt_out_but_its_row_waits() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    let list = "phone,Opt-in,SMS opt-in\n\
-                +966501110001,yes,yes\n+966501110002,no,yes\n+966501110003,yes,no";
-
-    let imported = import(&server, "", list).await;
-
-    let data = imported.data();
-    assert_eq!([&data["added"], &data["refused"]], [1, 2]);
-    assert_eq!(
-        data["first_refusals"][0]["causes"][0]["code"],
-        "answers_await_upgrade"
-    );
-    assert_eq!(server.get("/suppressions").await.data()["total"], 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn batch_cannot_go_to_all_contacts() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    import(&server, "", "phone\n+966501110001").await;
-    let body = json!({ "batch": batch("Hi"), "audience": { "all_contacts": true } });
-
-    let refused = server.post("/batches/audience/preview", body).await;
-
-    assert_eq!(refused.status, 409, "{}", refused.text);
-    assert!(refused.has_cause("all_contacts_await_upgrade"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn tokens_events_and_their_permission_wait() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    let events = json!({ "events": [{ "id": "1", "type": "clicked", "token": "x" }] });
-    let key = json!({ "name": "Site", "permissions": ["report_conversions"] });
-
-    for (refused, status) in [
-        (server.post("/batches", batch("{{zajil_token}}")).await, 409),
-        (server.dashboard("POST", "/api-keys", key).await, 409),
-        (server.post("/conversions", events).await, 503),
-    ] {
-        assert_eq!(refused.status, status, "{}", refused.text);
-        assert!(refused.has_cause("conversions_await_upgrade"));
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn draft_from_an_earlier_node_takes_no_rows_with_tokens() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    let (batches, plain) = (server.engine.batches(), create(&server, batch("Hi")).await);
-    let plain = batches.record(server.account, plain).await.unwrap();
-    let instances = server.engine.directory().instances_ever(server.account);
-    let new = NewBatch {
-        name: "Offer".to_owned(),
-        instances: Vec::from_iter(instances.await.unwrap().into_iter().map(Arc::new)),
-        text: BatchText {
-            content: "{{zajil_token}}".to_owned(),
-            ..BatchText::default()
-        },
-        ttl_seconds: None,
-        start_at: None,
-        deadline: None,
-        duplicates: plain.duplicates,
-        on_ambiguous: plain.on_ambiguous,
-        country: None,
-        recipient_column: None,
-        rules: BatchRules::default(),
-        exclude: plain.exclude,
+    let awaited = async || {
+        let report = ask(&server, "GET", "/cluster", "", Value::Null).await;
+        report.data()["upgrade_awaits"].clone()
     };
-    let id = batches.create(server.account, new).await.unwrap().record.id;
+    let until = ApiTime(server.engine.clock().now() + ABSENT_FOR_GOOD);
 
-    let path = format!("/batches/{id}/recipients");
-    let refused = upload(&server, &path, "text/csv", "phone\n+966501110001\n").await;
+    let expected = json!([{ "node": 2, "reason": "dead", "until": until }]);
+    assert_eq!(awaited().await, expected);
 
-    assert_eq!(refused.status, 409, "{}", refused.text);
-    assert!(refused.has_cause("conversions_await_upgrade"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn change_of_a_price_warns_of_losing_the_earlier() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-
-    for (price, warns) in [("0.05", false), ("0.06", true)] {
-        let one = json!({ "category": "marketing", "price": price, "currency": "USD" });
-        let body = json!({ "one_price": one, "prices_from": "2027-01-01" });
-        let saved = server.dashboard("PATCH", "/account", body).await;
-
-        assert_eq!(saved.status, 200, "{}", saved.text);
-        assert_eq!(saved.text.contains("earlier_prices_may_be_lost"), warns);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn column_cannot_be_deleted() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    import(&server, "", "phone,City\n+966501110001,Abha").await;
-    let body = json!({ "column": "City" });
-
-    let refused = server.post("/contact-columns/delete", body).await;
-
-    assert!(refused.has_cause("column_deletion_awaits_upgrade"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn draft_keeps_its_group() {
-    let tasks = Tasks::new();
-    let (server, mut new) = (beside_absent_node(&tasks).await, batch("Hi"));
-    let name = json!({ "name": "Buyers" });
-    server.call("PUT", "/contact-groups/6", name).await;
-    new["exclude"] = json!({ "group_id": 6 });
-    server.post("/batches", new).await.data();
-
-    let refused = server.delete("/contact-groups/6").await;
-
-    assert!(refused.has_cause("group_in_use"), "{}", refused.text);
-}
-
-#[tokio::test(start_paused = true)]
-async fn translation_cannot_have_its_own_values() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    let template = json!({
-        "name": "winter_offer", "language": "en_US", "language_column": "Language",
-        "translations": [{ "language": "ar", "parameters": { "1": "عميلنا" } }],
-    });
-    let body = json!({ "name": "Winter", "instance": "my-instance", "channel_template": template });
-
-    let refused = server.post("/batches", body).await;
-
-    assert!(
-        refused.has_cause("translations_await_upgrade"),
-        "{}",
-        refused.text
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn whole_campaign_is_sent_without_a_stored_order() {
-    let tasks = Tasks::new();
-    let server = beside_absent_node(&tasks).await;
-    import(
-        &server,
-        &format!("?group_id={CLUB}"),
-        "phone,name\n+966501110101,A",
-    )
-    .await;
-
-    let id = create(&server, to_club(&json!({ "start_now": true }))).await;
-
-    let record = server
-        .engine
-        .batches()
-        .record(server.account, id)
-        .await
-        .unwrap();
-    assert!(record.life.sealed && record.life.started_at.is_some());
-    assert_eq!(fates(&server, id).await, ["01 sent"]);
+    sleep(ABSENT_FOR_GOOD).await;
+    assert_eq!(awaited().await, json!([]));
 }

@@ -75,7 +75,7 @@ pub enum HandshakeError {
         "the peer supports protocol versions {oldest} to {newest}, this node {OLDEST} to {NEWEST}"
     )]
     Version { oldest: u16, newest: u16 },
-    #[error("the peer runs version 0.5 or older: stop it, and upgrade one version at a time")]
+    #[error("the peer runs version 0.6 or older: stop it, and upgrade one version at a time")]
     TooOld,
     /// The peer has this node's id, for example because it runs from a copied data folder.
     #[error("the peer has the id of this node ({}): was a data folder copied?", node.0)]

@@ -176,10 +176,6 @@ impl OwnershipStore for Client {
     async fn add_member(&self, member: Member) -> Result<(), OwnershipStoreError> {
         let add = move |state: &mut State| {
             state.member_requests += 1;
-            let mut member = member;
-            if state.earlier.contains(&member.node) {
-                member.reach = None;
-            }
             state.members.insert(member.node, member);
         };
         self.ask("add a member", add).await

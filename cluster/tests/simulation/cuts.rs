@@ -313,20 +313,6 @@ async fn node_waits_longer_after_each_relapse() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_node_steps_aside_beside_the_previous_version() {
-    let cluster = Nemesis::new(1, Variant::Whole);
-    cluster.world.store.state.lock().earlier = BTreeSet::from([NodeId(2)]);
-    let mut cluster = cluster.settle(3).await;
-
-    cluster.cut(Cuts::around(3, 3));
-    cluster.pass(seconds(60)).await;
-    assert!(!has_any_stepped_aside(&cluster));
-
-    cluster.world.store.state.lock().earlier.clear();
-    cluster.until(SERVED_WITHIN, serves_all_requests).await;
-}
-
-#[tokio::test(start_paused = true)]
 async fn reports_cost_no_requests_while_no_link_is_cut() {
     let mut cluster = Nemesis::at_rest(3).await;
     cluster.world.store.state.lock().member_requests = 0;

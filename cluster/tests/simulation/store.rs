@@ -57,8 +57,6 @@ pub(crate) struct Store {
 pub(crate) struct State {
     pub(crate) members: BTreeMap<NodeId, Member>,
     pub(crate) member_requests: usize,
-    /// Nodes whose member rows have no report, like those of version 0.6.
-    pub(crate) earlier: BTreeSet<NodeId>,
     pub(crate) leases: BTreeMap<NodeId, LeaseRow>,
     pub(crate) lease_reads: usize,
     pub(crate) scans: usize,

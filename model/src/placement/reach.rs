@@ -49,8 +49,7 @@ pub struct LiveNode {
     pub incarnation: Incarnation,
     /// False for a node that has died or frozen, and is not declared dead yet.
     pub is_renewing: bool,
-    /// `None` for a node of version 0.6, which publishes no report and never steps aside.
-    pub reach: Option<Reach>,
+    pub reach: Reach,
 }
 
 pub type LiveNodes = BTreeMap<NodeId, LiveNode>;
@@ -67,7 +66,7 @@ pub fn cuts(nodes: &LiveNodes) -> BTreeSet<Cut> {
     let is_renewing = |node: &NodeId| nodes.get(node).is_some_and(|node| node.is_renewing);
     let mut cuts = BTreeSet::new();
     for (&from, node) in nodes.iter().filter(|(_, node)| node.is_renewing) {
-        let unreached = node.reach.iter().flat_map(|reach| &reach.unreached);
+        let unreached = node.reach.unreached.iter();
         let others = unreached.filter(|to| **to != from && is_renewing(to));
         cuts.extend(others.map(|&to| Cut { from, to }));
     }
@@ -82,11 +81,11 @@ pub fn cuts(nodes: &LiveNodes) -> BTreeSet<Cut> {
 /// does not show the cut yet, because that node may hang, and would then take no groups.
 pub fn who_steps_aside(nodes: &LiveNodes) -> BTreeMap<NodeId, BTreeSet<NodeId>> {
     let cuts = cuts(nodes);
-    if cuts.is_empty() || nodes.values().any(|node| node.reach.is_none()) {
+    if cuts.is_empty() {
         return BTreeMap::new();
     }
     let candidates = nodes.iter().filter(|(_, node)| node.is_renewing);
-    let candidates = candidates.filter_map(|(id, node)| match node.role()? {
+    let candidates = candidates.filter_map(|(id, node)| match node.reach.role {
         Role::Owner => Some((*id, true)),
         Role::Spare | Role::Aside => Some((*id, false)),
         Role::Unable => None,
@@ -104,13 +103,7 @@ pub fn who_steps_aside(nodes: &LiveNodes) -> BTreeMap<NodeId, BTreeSet<NodeId>> 
 }
 
 impl LiveNode {
-    pub fn role(&self) -> Option<Role> {
-        self.reach.as_ref().map(|reach| reach.role)
-    }
-
     fn knows_of_cut(&self, other: NodeId) -> bool {
-        self.reach.as_ref().is_some_and(|reach| {
-            reach.unreached.contains(&other) || reach.unreached_by.contains(&other)
-        })
+        self.reach.unreached.contains(&other) || self.reach.unreached_by.contains(&other)
     }
 }

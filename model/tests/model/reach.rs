@@ -22,7 +22,7 @@ fn owners(count: u64, cuts: &[(u64, u64)]) -> LiveNodes {
         let live = LiveNode {
             incarnation: Incarnation(1),
             is_renewing: true,
-            reach: Some(reach),
+            reach,
         };
         (NodeId(node), live)
     };
@@ -34,7 +34,7 @@ fn node(nodes: &mut LiveNodes, number: u64) -> &mut LiveNode {
 }
 
 fn with_role(mut nodes: LiveNodes, number: u64, role: Role) -> LiveNodes {
-    node(&mut nodes, number).reach.as_mut().unwrap().role = role;
+    node(&mut nodes, number).reach.role = role;
     nodes
 }
 
@@ -101,16 +101,7 @@ fn nobody_makes_way_for_a_node_that_hangs() {
     let mut nodes = owners(2, &[(2, 1)]);
     assert_eq!(aside(&nodes), [2]);
 
-    let reach = node(&mut nodes, 1).reach.as_mut().unwrap();
-    reach.unreached_by.clear();
-
-    assert!(aside(&nodes).is_empty());
-}
-
-#[test]
-fn nobody_steps_aside_beside_the_previous_version() {
-    let mut nodes = owners(4, &[(3, 1), (3, 2)]);
-    node(&mut nodes, 4).reach = None;
+    node(&mut nodes, 1).reach.unreached_by.clear();
 
     assert!(aside(&nodes).is_empty());
 }
@@ -145,7 +136,7 @@ fn any_nodes(counts: std::ops::RangeInclusive<u64>) -> impl Strategy<Value = Liv
 }
 
 fn candidates(nodes: &LiveNodes) -> Vec<NodeId> {
-    let counts = |node: &LiveNode| node.is_renewing && node.role() != Some(Role::Unable);
+    let counts = |node: &LiveNode| node.is_renewing && node.reach.role != Role::Unable;
     let counted = nodes.iter().filter(|(_, node)| counts(node));
     counted.map(|(id, _)| *id).collect()
 }
@@ -158,7 +149,7 @@ fn staying(nodes: &LiveNodes) -> Vec<NodeId> {
 
 fn all_reach_each_other(nodes: &LiveNodes, set: &[NodeId]) -> bool {
     set.iter().all(|from| {
-        let unreached = &nodes[from].reach.as_ref().unwrap().unreached;
+        let unreached = &nodes[from].reach.unreached;
         set.iter().all(|to| to == from || !unreached.contains(to))
     })
 }
@@ -172,7 +163,7 @@ proptest! {
             Vec::from_iter(chosen.map(|at| candidates[at]))
         };
         let rank = |set: &Vec<NodeId>| {
-            let owners = set.iter().filter(|node| nodes[*node].role() == Some(Role::Owner));
+            let owners = set.iter().filter(|node| nodes[*node].reach.role == Role::Owner);
             (set.len(), owners.count(), std::cmp::Reverse(set.clone()))
         };
 

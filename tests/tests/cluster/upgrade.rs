@@ -50,10 +50,6 @@ const SLOW: Pace = Pace::new(3.0, 1);
 /// Rate of the instances that send the batches, after the pauses.
 const FAST: Pace = Pace::new(200.0, 20);
 
-/// Duration of a cut between nodes of different versions. A node of a fully upgraded cluster would
-/// have stepped aside after 19 seconds at the latest.
-const MIXED_CUT: Duration = seconds(30);
-
 /// Repeats the request for a message, with its client reference as the idempotency key. Returns the
 /// ids in the response.
 async fn again(cluster: &Cluster, message: &TextMessage) -> Result<Vec<u64>> {
@@ -190,35 +186,21 @@ async fn pause_and_finish_batches(cluster: &mut Cluster, load: &RunningLoad) -> 
     recipients.flatten().collect()
 }
 
-/// Cuts a node off from the others while the cluster has both versions. The old version cannot say
-/// whom it reaches, so the node must keep its shards.
-async fn cut_mixed_cluster(network: &Network, cluster: &Cluster, node: u8) -> Result<()> {
-    let before = cluster.owned_shards().await;
+/// Cuts a node off from the others, which must serve without it, with no restart.
+async fn cut_off(network: &Network, cluster: &Cluster, load: &RunningLoad, node: u8) -> Result<()> {
     network.cut(Cut::Peers(node)).await?;
-    tokio::time::sleep(MIXED_CUT).await;
-    assert!(network.dropped().await? > 0, "nothing was cut");
-    let reported = cluster.total("zajil_link_unreachable").await;
-    assert!(reported > 0.0, "no new node has noticed the cut");
-    assert_eq!(cluster.total("zajil_cluster_cut_off").await, 0.0);
-    assert_eq!(cluster.owned_shards().await, before, "shards moved");
-    network.heal(Cut::Peers(node)).await?;
-    cluster.await_whole(seconds(60)).await;
-    Ok(())
-}
-
-/// Cuts a node off when all nodes are new. The others must serve without it, with no restart.
-async fn cut_upgraded_cluster(
-    network: &Network,
-    cluster: &Cluster,
-    load: &RunningLoad,
-) -> Result<()> {
-    network.cut(Cut::Peers(1)).await?;
-    cluster.await_aside(1, seconds(60)).await;
+    cluster.await_aside(node, seconds(60)).await;
     load.await_successes(30, seconds(120)).await;
-    network.heal(Cut::Peers(1)).await?;
+    network.heal(Cut::Peers(node)).await?;
     cluster.await_whole(seconds(90)).await;
     load.await_successes(30, seconds(60)).await;
     Ok(())
+}
+
+/// Waits until node 1 names these nodes as the ones for which the upgrade waits.
+async fn await_upgrade(cluster: &Cluster, expected: serde_json::Value) {
+    let awaited = async || cluster.node(1).get("/cluster").await.data()["upgrade_awaits"].take();
+    zajil_tests::eventually(seconds(30), expected, awaited).await;
 }
 
 /// Asserts that WhatsApp showed one message to each of these recipients.
@@ -270,8 +252,8 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         cluster.await_balanced(seconds(60)).await;
         // In these steps, the node that is cut off is the only one of its version.
         match step {
-            0 => cut_mixed_cluster(&network, &cluster, 1).await?,
-            3 => cut_mixed_cluster(&network, &cluster, 3).await?,
+            0 => cut_off(&network, &cluster, &load, 1).await?,
+            3 => cut_off(&network, &cluster, &load, 3).await?,
             _ => {}
         }
         load.await_successes(30, seconds(60)).await;
@@ -291,11 +273,12 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
             );
         }
         if step == 2 {
-            // Only node 3 still runs the previous version.
+            let awaited = json!([{ "node": 3, "reason": "older_version", "until": null }]);
+            await_upgrade(&cluster, awaited).await;
             recipients = pause_and_finish_batches(&mut cluster, &load).await;
         }
     }
-    cut_upgraded_cluster(&network, &cluster, &load).await?;
+    await_upgrade(&cluster, json!([])).await;
     load.stop().await;
 
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);

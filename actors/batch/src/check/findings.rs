@@ -146,10 +146,9 @@ impl Check {
         self.record.life.is_counting() && self.record.adds_new_members()
     }
 
-    /// A node of version 0.6 could not read the pause that old values cause.
     async fn compares_values(&self) -> Result<bool, BatchError> {
         let (batches, record) = (&self.batches, &self.record);
-        if !record.pauses_for_old_values() || !batches.0.ports.orders.is_upgraded().await {
+        if !record.pauses_for_old_values() {
             return Ok(false);
         }
         let header = batches.contact_header(record.account, &[]).await?;

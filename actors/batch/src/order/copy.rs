@@ -2,19 +2,15 @@
 
 use rustc_hash::FxHashMap;
 use tokio::sync::mpsc;
-use zajil_model::batch::BatchCommand;
-use zajil_model::batch::order::{Bookmark, Order, Source, Start};
+use zajil_model::batch::order::{Bookmark, Order, Source};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::rows::explained;
 use crate::reading::RowReader;
-use crate::upload::{LocalUpload, Uploader};
-use crate::{
-    BatchError, BatchRecord, Batches, Duplicates, RetryRequest, Upload, UploadProgress,
-    UploadReport, UploadRow, store,
-};
+use crate::upload::Uploader;
+use crate::{BatchError, BatchRecord, Batches, Duplicates, RetryRequest, UploadReport, UploadRow};
 
 /// Blocks that are read and wait to be stored. One is enough to keep both tasks busy.
 const WAITING_BLOCKS: usize = 1;
@@ -28,54 +24,13 @@ pub(super) struct ReadRows {
     pub(super) missing_columns: Vec<Problem>,
 }
 
-/// Who carries out an order.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Runner {
-    Owner,
-    /// The node that has the request, while the owner may be of version 0.6.
-    Requester,
-}
-
-enum Target {
-    Own(Box<LocalUpload>),
-    Remote(Box<Upload>),
-}
-
 impl Batches {
-    /// Carries out an order that is not stored, with requests that version 0.6 knows.
-    #[boxed]
-    pub(super) async fn carry_out_here(
-        &self,
-        record: &BatchRecord,
-        order: &Order,
-    ) -> Result<UploadReport, BatchError> {
-        let (account, id) = (record.account, record.id);
-        let report = self.copy(record, order, Runner::Requester).await?;
-        self.end_copy(record, &order.source.audience()).await?;
-        if let Some(old) = order.replaces {
-            self.displace(record, old).await?;
-            self.take_over(record, old.start_at, false).await?;
-        }
-        if order.seals {
-            self.command(account, id, BatchCommand::Seal).await?;
-        }
-        let start_at = order.replaces.map_or(record.start_at, |old| old.start_at);
-        if order.start == Start::Wanted && start_at.is_none() {
-            self.command(account, id, BatchCommand::Start).await?;
-        }
-        if let Source::List(list) = &order.source {
-            self.0.ports.orders.delete_list(account, list).await;
-        }
-        Ok(report)
-    }
-
     /// Adds the rows that the batch does not have yet. It stays marked as incomplete.
     #[boxed]
     pub(super) async fn copy(
         &self,
         record: &BatchRecord,
         order: &Order,
-        runner: Runner,
     ) -> Result<UploadReport, BatchError> {
         if order.source == Source::Retry {
             let source = record.retry_of.ok_or(BatchError::NotFound)?.batch;
@@ -92,7 +47,8 @@ impl Batches {
             return Ok(UploadReport::default());
         }
         Box::pin(self.link_by_exclusion(record)).await?;
-        let mut target = self.open_target(record, runner).await?;
+        let upload = self.begin_upload_by(Uploader::Copy, record.account, record.id);
+        let mut target = Box::new(Box::pin(upload).await?);
         let (before, audience) = (target.progress().progress, order.source.audience());
         let continues = record.copying.as_ref() == Some(&audience);
         let bookmark = before
@@ -128,7 +84,8 @@ impl Batches {
         let mut next = Some(first);
         while let Some((mut block, bookmark)) = next {
             block.retain(|row| !take_present(&mut present, row));
-            if let Err(error) = target.append(block, Bookmark { copy, ..bookmark }).await {
+            target.bookmark = (!block.is_empty()).then_some(Bookmark { copy, ..bookmark });
+            if let Err(error) = Box::pin(target.append_rows(block)).await {
                 let is_as_before =
                     !continues && target.progress().progress.accepted == before.accepted;
                 // An audience that does not fit the text leaves the batch open for another.
@@ -183,26 +140,6 @@ impl Batches {
         }))
     }
 
-    /// Begins an upload behind the rows that the batch has.
-    async fn open_target(
-        &self,
-        record: &BatchRecord,
-        runner: Runner,
-    ) -> Result<Target, BatchError> {
-        let (account, id) = (record.account, record.id);
-        if runner == Runner::Owner {
-            let upload = Box::pin(self.begin_upload_by(Uploader::Copy, account, id)).await?;
-            return Ok(Target::Own(Box::new(upload)));
-        }
-        let stored = store::PROGRESS.row(id, ()).get(self.store()).await?;
-        let first = stored.unwrap_or_default().rows_received;
-        let upload = self.upload(account, id, first).await?;
-        if upload.progress().progress.rows_received != first {
-            return Err(problem::upload_running().into());
-        }
-        Ok(Target::Remote(Box::new(upload)))
-    }
-
     /// Counts the rows of each recipient. A copy without a bookmark begins again, and a batch that
     /// keeps duplicates would otherwise get these rows twice.
     async fn count_recipients(
@@ -218,25 +155,6 @@ impl Batches {
             }
         }
         Ok(counts)
-    }
-}
-
-impl Target {
-    async fn append(&mut self, rows: Vec<UploadRow>, bookmark: Bookmark) -> Result<(), BatchError> {
-        match self {
-            Self::Own(upload) => {
-                upload.bookmark = Some(bookmark).filter(|_| !rows.is_empty());
-                Box::pin(upload.append_rows(rows)).await.map(drop)
-            }
-            Self::Remote(upload) => Box::pin(upload.append_rows(rows)).await.map(drop),
-        }
-    }
-
-    fn progress(&self) -> UploadProgress {
-        match self {
-            Self::Own(upload) => upload.progress(),
-            Self::Remote(upload) => upload.progress(),
-        }
     }
 }
 

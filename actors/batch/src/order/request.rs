@@ -3,7 +3,6 @@
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::order::{Kept, Order, Source, Start, StoredList};
-use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::RowWrite;
@@ -100,8 +99,7 @@ impl Batches {
         Ok(rows.dropped_languages().collect())
     }
 
-    /// Stores a batch together with its order and the rows in `along`. Returns a report if this node
-    /// has done the copy, too, because the cluster is not upgraded yet.
+    /// Stores a batch together with its order and the rows in `along`.
     ///
     /// # Errors
     /// `Outdated` if a condition in `along` does not hold.
@@ -111,28 +109,13 @@ impl Batches {
         PlannedBatch { mut record, order }: PlannedBatch,
         provenance: &Provenance,
         mut along: Vec<RowWrite>,
-    ) -> Result<Option<UploadReport>, BatchError> {
+    ) -> Result<(), BatchError> {
         let audience = order.source.audience();
         record.inherited = Box::pin(self.inheritance(&record, &audience)).await?;
         record.copying = Some(audience);
-        let is_upgraded = self.0.ports.orders.is_upgraded().await;
-        record.order = is_upgraded.then(|| Box::new(order.clone()));
+        record.order = Some(Box::new(order));
         along.push(PROVENANCE.row(record.id, ()).put(provenance));
-        self.store_new(&record, along).await?;
-        if is_upgraded {
-            return Ok(None);
-        }
-        let done = self.carry_out_here(&record, &order).await;
-        // Nobody would go on with the copy. An edit may already have taken the place of its draft.
-        let is_refused = matches!(done, Err(BatchError::Field(_) | BatchError::NotPossible(_)));
-        if is_refused || (done.is_err() && order.replaces.is_none()) {
-            let left = self.record(record.account, record.id).await?;
-            if left.life.state == BatchState::Draft {
-                self.command(record.account, record.id, BatchCommand::Cancel)
-                    .await?;
-            }
-        }
-        done.map(Some)
+        self.store_new(&record, along).await
     }
 
     /// Copies an audience into a batch, and returns when that is done. If the same audience is
@@ -164,9 +147,6 @@ impl Batches {
         record: &BatchRecord,
         order: Order,
     ) -> Result<UploadReport, BatchError> {
-        if !self.0.ports.orders.is_upgraded().await {
-            return self.carry_out_here(record, &order).await;
-        }
         let request = PlaceOrder {
             account: record.account,
             id: record.id,

@@ -9,7 +9,6 @@ use zajil_model::batch::order::{Order, Source, Start};
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::AbortOnDrop;
 
-use super::copy::Runner;
 use super::steps::OrderStep;
 use crate::actor::BatchActor;
 use crate::job::BatchJob;
@@ -105,7 +104,7 @@ impl Worker {
     async fn attempt(&self, record: &BatchRecord, order: &Order) -> Result<(), BatchError> {
         let (batches, clock) = (&self.batches, &self.batches.0.ports.clock);
         let (began_at, was_held) = (clock.now(), batches.0.ports.instances.is_sending_held());
-        let mut report = batches.copy(record, order, Runner::Owner).await?;
+        let mut report = batches.copy(record, order).await?;
         report.is_whole = order.seals && order.replaces.is_none() && order.source != Source::Retry;
         // Kept rows and inherited definitions are only judged by a check. After a restore, the
         // contacts may be outdated until sending is released.
@@ -133,12 +132,10 @@ impl Worker {
         while self.shared.record().lacks_order() {
             let before = *self.shared.progress.lock();
             tokio::time::sleep(ABANDONED_AFTER).await;
-            let is_upgraded = self.batches.0.ports.orders.is_upgraded().await;
             let record = self.shared.record();
             let is_idle =
                 before == *self.shared.progress.lock() && self.shared.upload.try_lock().is_ok();
-            if is_upgraded
-                && is_idle
+            if is_idle
                 && record.lacks_order()
                 && let Err(error) = Box::pin(self.complete_abandoned(&record)).await
             {

@@ -90,9 +90,7 @@ impl Batches {
         account: AccountId,
         id: BatchId,
     ) -> Result<BatchView, BatchError> {
-        if self.0.ports.orders.is_upgraded().await {
-            self.ask_about_order(account, id).await?;
-        }
+        self.ask_about_order(account, id).await?;
         self.get(account, id).await
     }
 

@@ -107,14 +107,6 @@ impl BatchActor {
 }
 
 impl Batches {
-    /// Refuses the rule while a node of 0.6 runs, which would drop it when it stores the batch.
-    pub(crate) async fn check_auto_retry(&self, is_wanted: bool) -> Result<(), BatchError> {
-        if is_wanted && !self.0.ports.orders.is_upgraded().await {
-            return Err(problem::auto_retry_awaits_upgrade().into());
-        }
-        Ok(())
-    }
-
     #[boxed]
     async fn attempt_auto_retry(
         &self,

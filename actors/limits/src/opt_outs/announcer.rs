@@ -192,7 +192,7 @@ impl OptOuts {
         let end = self.announcer.state.lock().queue.end();
         let nodes = self.node.other_live_nodes().await?;
         self.start_telling(nodes.iter().copied());
-        let confirmed = self.take_confirmed(nodes, end).await;
+        let confirmed = self.take_confirmed(nodes, end);
         let finished = self.finish(&confirmed).await;
         if finished.is_err() {
             let mut state = self.announcer.state.lock();

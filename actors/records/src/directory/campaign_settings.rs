@@ -28,7 +28,7 @@ pub struct CampaignSettings {
     pub list_language: Option<String>,
     /// The prices that apply to the messages of today.
     pub prices: Option<PriceList>,
-    /// The prices of past days. Version 0.6 does not know them, and drops them when it saves.
+    /// The prices of past days.
     pub earlier_prices: EarlierPrices,
 }
 

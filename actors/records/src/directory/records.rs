@@ -212,8 +212,7 @@ pub struct Contact {
     /// The columns besides the name and the label.
     #[serde(default, skip_serializing_if = "Columns::is_empty")]
     pub columns: Columns,
-    /// What imports have said about consent. Stored from format 7 on. Version 0.6 neither obeys nor
-    /// keeps it, so callers must give no obstacle to marketing until all nodes are upgraded.
+    /// What imports have said about consent. Stored from format 7 on.
     #[serde(default, skip_serializing_if = "Answers::is_empty")]
     pub answers: Answers,
     /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.

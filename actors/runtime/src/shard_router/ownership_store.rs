@@ -396,33 +396,43 @@ mod tests {
     use crate::rows::testing::{ONE, assert_key};
 
     #[test]
-    fn member_rows_are_shared_with_version_0_6() {
+    fn member_rows_of_earlier_versions_are_read() {
         #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
         struct EarlierMember {
             node: NodeId,
             link: std::net::SocketAddr,
             api: Option<std::net::SocketAddr>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            reach: Option<Reach>,
         }
         let (node, link, api) = (NodeId(1), ([10, 0, 0, 1], 7_947).into(), None);
-        let earlier = EarlierMember { node, link, api };
-        let member = |reach| Member {
+        let earlier = |reach| EarlierMember {
             node,
             link,
             api,
             reach,
+        };
+        let member = |reach, format| Member {
+            node,
+            link,
+            api,
+            reach,
+            format,
         };
         let reach = Reach {
             role: Role::Aside,
             unreached: [NodeId(2)].into(),
             unreached_by: [NodeId(3)].into(),
         };
+        let (of_0_6, of_0_7) = (earlier(None), earlier(Some(reach.clone())));
+        let read = |row| MEMBERS.decode(&rmp_serde::to_vec_named(row).unwrap());
 
-        let new = MEMBERS.row((), node).put(&member(Some(reach))).value;
-        let old = rmp_serde::to_vec_named(&earlier).unwrap();
+        let new = MEMBERS.row((), node).put(&member(reach.clone(), 8)).value;
 
-        let read: EarlierMember = zajil_msgpack::from_slice(&new.unwrap()).unwrap();
-        assert_eq!(read, earlier);
-        assert_eq!(MEMBERS.decode(&old).unwrap(), member(None));
+        let read_by_0_7: EarlierMember = zajil_msgpack::from_slice(&new.unwrap()).unwrap();
+        assert_eq!(read_by_0_7, of_0_7);
+        assert_eq!(read(&of_0_7).unwrap(), member(reach, 0));
+        assert_eq!(read(&of_0_6).unwrap(), member(Reach::default(), 0));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::runtime::shard_router::encode;
 
-/// The requests of version 0.6 that still exist. After a release, add its new requests.
+/// The requests of version 0.7 that still exist. After a release, add its new requests.
 const RELEASED: &[(u16, &str)] = &[
     (1, "SendMessages"),
     (2, "ReserveIds"),
@@ -81,6 +81,9 @@ const RELEASED: &[(u16, &str)] = &[
     (345, "ReleaseGroup"),
     (350, "PlaceOrder"),
     (351, "AwaitOrder"),
+    (352, "Probe"),
+    (353, "ProbeBulk"),
+    (360, "AddResults"),
 ];
 
 /// Numbers of requests that were removed. A node of an earlier version may still send them.

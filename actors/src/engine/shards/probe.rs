@@ -4,7 +4,7 @@ use crate::engine::Engine;
 use crate::runtime::shard_router::owner_request;
 
 owner_request!(
-    /// Does nothing. Any reply shows that the link works, also the refusal of an earlier version.
+    /// Does nothing. Any reply shows that the link works.
     pub struct Probe {}
 
     #[number(352)]

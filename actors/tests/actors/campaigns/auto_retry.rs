@@ -3,22 +3,20 @@
 use std::time::Duration;
 
 use zajil_actors::batch::{NewBatch, store};
-use zajil_actors::engine::dispatch::{GetStoredFormat, RunBatchCommand};
+use zajil_actors::engine::dispatch::RunBatchCommand;
 use zajil_model::batch::order::{Order, Start};
 use zajil_model::batch::retry::Ending;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
-use zajil_model::problem::{self, code};
+use zajil_model::problem::code;
 use zajil_model::refusal::Reason;
 use zajil_storage::transfer::restore_marks;
 
 use super::{like_meta, seconds};
-use crate::support::batches::new_batch;
 use crate::support::people::{nth_person, report, written};
-use crate::support::test_cluster::{CallFault, TestCluster};
 use crate::support::whatsapp::DECLINED;
-use crate::support::{World, fast_forward, per_second};
+use crate::support::{World, fast_forward};
 
 const HOUR: u64 = 3_600;
 const DAY: u64 = 24 * HOUR;
@@ -341,20 +339,4 @@ async fn restore_gives_up_a_retry_that_may_have_left() {
     let obstacle = world.retry_obstacle(id).await;
     assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_RESTORED));
     assert_eq!(world.batch(id).await.retries, []);
-}
-
-#[tokio::test(start_paused = true)]
-async fn automatic_retry_is_refused_beside_an_older_node() {
-    let cluster = TestCluster::new(2).await;
-    cluster.set_fault::<GetStoredFormat>(2, CallFault::PreviousFormat);
-    let account = cluster.account().await;
-    let mut new = new_batch(&[cluster.instance(account, "shop", per_second(1.0)).await]);
-    new.rules.retry_declined = true;
-
-    let refused = cluster.engine(1).batches().create(account, new).await;
-
-    assert_eq!(
-        refused.err(),
-        Some(problem::auto_retry_awaits_upgrade().into())
-    );
 }

@@ -32,8 +32,6 @@ impl Fixture {
 
     pub(super) async fn on(cluster: TestCluster) -> Self {
         let account = cluster.account().await;
-        // The first check needs the link, which the tests cut.
-        assert!(cluster.engine(1).is_upgraded().await);
         let instance = cluster.instance(account, "shop", per_second(0.05)).await;
         let mut nodes = [1, 2, 3];
         nodes.sort_by_key(|node| *node != cluster.owner(&instance));

@@ -103,16 +103,12 @@ impl BatchEvents for WithoutFeed {
     fn write_progress(&self, _: &BatchRecord, _: &AccountEvent) {}
 }
 
-/// An upgraded node that stores no files.
+/// A node that stores no files.
 #[derive(Debug)]
 struct WithoutLists;
 
 #[boxed]
 impl OrderPorts for WithoutLists {
-    async fn is_upgraded(&self) -> bool {
-        true
-    }
-
     async fn read_list(&self, _: AccountId, _: &StoredList) -> Result<Option<Vec<u8>>, StoreError> {
         Ok(None)
     }

@@ -8,6 +8,7 @@ use zajil_cluster::{CasResult, Member, OwnershipStore};
 use zajil_model::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::lease::{Incarnation, LeaseRow, NodeId};
 use zajil_model::placement::merge::{merged_row, singles_of};
+use zajil_model::placement::reach::Reach;
 use zajil_model::shard_group::ShardGroup;
 
 use crate::records::support::Node;
@@ -37,7 +38,8 @@ async fn authority_changes_only_while_no_other_node_has_a_lease() {
         node: other,
         link: SocketAddr::from(([127, 0, 0, 1], 7_947)),
         api: None,
-        reach: None,
+        reach: Reach::default(),
+        format: 0,
     };
     rows.add_member(member).await.unwrap();
     let alive = LeaseRow::next_incarnation(None);

@@ -7,6 +7,7 @@ use zajil_actors::batch::{
     BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RetryPlan, RowErrors,
 };
 use zajil_actors::directory::{Directory, NewContact};
+use zajil_actors::engine::dispatch::MarkCopy;
 use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
@@ -64,14 +65,28 @@ pub(crate) async fn copy_audience(
         .unwrap();
 }
 
-/// Copies exactly the rows of a plan, as the node of a request does during an upgrade.
+/// Copies exactly the rows of a plan, as the node of a request did up to version 0.7.
 pub(crate) async fn fill_retry(
     batches: &Batches,
     plan: &RetryPlan,
     retry: &BatchRecord,
 ) -> BatchView {
     batches.copy_retry(plan, retry).await.unwrap();
-    batches.end_copy(retry, &Audience::default()).await.unwrap()
+    end_copy(batches, retry, &Audience::default()).await
+}
+
+/// Removes the mark of a copy at the owner of its batch, with the request of version 0.7.
+pub(crate) async fn end_copy(
+    owner: &Batches,
+    record: &BatchRecord,
+    audience: &Audience,
+) -> BatchView {
+    let fields = serde_json::json!({
+        "account": record.account, "id": record.id, "audience": audience, "is_done": true,
+        "after": record.life.commands,
+    });
+    let request: MarkCopy = serde_json::from_value(fields).unwrap();
+    request.execute(owner).await.unwrap().view
 }
 
 /// Creates contacts in group 5, and returns their ids with the audience of that group.

@@ -57,7 +57,7 @@ type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallFault {
     Delay(Duration),
-    /// Responds as a node of version 0.6 does to the question for its stored format.
+    /// Responds as a node of version 0.7 does to the question for its stored format.
     PreviousFormat,
 }
 
@@ -72,7 +72,7 @@ impl CallHandler for NotingCalls {
         match fault {
             Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
             Some(CallFault::PreviousFormat) => {
-                return Reply::Ok(rmp_serde::to_vec(&6).unwrap().into());
+                return Reply::Ok(rmp_serde::to_vec(&7).unwrap().into());
             }
             None => {}
         }

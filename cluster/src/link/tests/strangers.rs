@@ -115,17 +115,17 @@ async fn node_with_only_newer_protocols_learns_the_reason() {
 }
 
 #[tokio::test]
-async fn nodes_before_version_0_6_are_told_how_to_upgrade() {
+async fn nodes_before_version_0_7_are_told_how_to_upgrade() {
     let (_, there) = two_nodes().await;
     let of_version = |software: &str| Hello {
         software: software.to_owned(),
         ..Hello::of(&identity(NodeId(5)))
     };
 
-    let (_, to_previous) = connect(&there, of_version("0.6.0")).await;
+    let (_, to_previous) = connect(&there, of_version("0.7.0")).await;
     assert_eq!(to_previous.refused, None);
 
-    for version in ["0.1.0", "0.3.0", "0.4.0", "0.5.0"] {
+    for version in ["0.1.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"] {
         let (stream, to_old) = connect(&there, of_version(version)).await;
         let logged = crate::link::handshake::sanitized(&to_old.refused.unwrap());
         assert!(logged.ends_with("one version at a time"), "{logged}");
@@ -135,10 +135,10 @@ async fn nodes_before_version_0_6_are_told_how_to_upgrade() {
 }
 
 #[tokio::test]
-async fn caller_reports_a_server_of_version_0_5() {
+async fn caller_reports_a_server_of_version_0_6() {
     let (here, there) = two_nodes().await;
     let old = Identity {
-        software: "0.5.0".to_owned(),
+        software: "0.6.0".to_owned(),
         ..identity(THERE)
     };
     let _old = start(settings(old, &there.book), &there.book).await;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use crate::lease::NodeId;
 
-/// How long a node waits at most. A verdict takes about half of this time, and none comes while a
-/// node of version 0.6 runs, or while an owner hangs.
+/// How long a node waits at most. A verdict takes about half of this time, and none comes while an
+/// owner hangs.
 pub const AWAIT_OWNERS_FOR: Duration = Duration::from_secs(30);
 
 /// The wait of one run of this node. Once it has ended, it does not begin again.

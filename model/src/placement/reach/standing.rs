@@ -109,6 +109,6 @@ impl StandingTracker {
     /// have no owner, so this node must not wait.
     fn is_replaced(&self, nodes: &LiveNodes) -> bool {
         let mut others = self.made_way_for.iter().filter_map(|node| nodes.get(node));
-        others.any(|node| !matches!(node.role(), Some(Role::Aside | Role::Unable)))
+        others.any(|node| !matches!(node.reach.role, Role::Aside | Role::Unable))
     }
 }

@@ -129,7 +129,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
             allowed_instances,
         } => {
             let unless_empty = |list: Vec<String>| (!list.is_empty()).then_some(list);
-            // `send_message` includes this one, which a node of 0.6 would refuse.
+            // `send_message` includes this one.
             let mut all = Permission::WORDS.to_vec();
             all.retain(|word| *word != Permission::ReportConversions.as_str());
             let body = NewApiKey::fields()

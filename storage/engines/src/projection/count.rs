@@ -236,9 +236,8 @@ fn add_instance(
             continue;
         }
         if filter.batch.is_none() {
-            match key.queue.batch() {
-                Some(_) => totals.results.add_charges(&of_day.results),
-                None => totals.single_charges.add_charges(&of_day.results),
+            if key.queue.batch().is_some() {
+                totals.results.add_charges(&of_day.results);
             }
             continue;
         }

@@ -147,14 +147,9 @@ async fn unfinished_campaigns_of_the_previous_version_finish() -> Result<()> {
     scenario.node.run_next(Program::UnderTest);
     scenario.kill_and_start_again().await?;
 
-    let is_incomplete =
-        async || scenario.customer.must_get(&half_copied).await["incomplete"].take();
-    zajil_tests::eventually(seconds(120), json!(false), is_incomplete).await;
     let user = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
-    for batch in [&half_copied, &others[0]] {
-        let page = batch.replace("/batches", "/console/campaigns");
-        user.post(&format!("{page}/start"), "people=10000").await;
-    }
+    let page = others[0].replace("/batches", "/console/campaigns");
+    user.post(&format!("{page}/start"), "people=10000").await;
     let page = super::drafts::start(&user, &unsent, 1).await;
     others.extend([half_copied, page.replace("/console/campaigns", "/batches")]);
     scenario.customer.resume(scenario.instance()).await;

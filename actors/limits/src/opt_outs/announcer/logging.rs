@@ -37,18 +37,10 @@ impl OptOuts {
     }
 
     /// Takes the announcements from the queue that all `live` nodes have, over the link or from the
-    /// log. A node of version 0.6 does not read the log.
-    pub(super) async fn take_confirmed(
-        &self,
-        live: Vec<NodeId>,
-        end: u64,
-    ) -> Vec<Arc<Announcement>> {
-        let (now, state) = (self.node.clock.mono(), &self.announcer.state);
-        let has_reached_all = |announcement: &Arc<Announcement>| announcement.has_reached_all(now);
-        let is_log_needed = state.lock().queue.lacked_by(&live).any(has_reached_all);
-        let all_read_log = is_log_needed && self.node.is_upgraded().await;
-        let mut state = state.lock();
-        let needs_none = |announcement: &_| all_read_log && has_reached_all(announcement);
+    /// log.
+    pub(super) fn take_confirmed(&self, live: Vec<NodeId>, end: u64) -> Vec<Arc<Announcement>> {
+        let (now, mut state) = (self.node.clock.mono(), self.announcer.state.lock());
+        let needs_none = |announcement: &Arc<Announcement>| announcement.has_reached_all(now);
         let confirmed = state.queue.take_confirmed(&live, end, needs_none);
         state.live = live;
         confirmed

@@ -51,10 +51,6 @@ impl SplitQuery for TotalsFilter {
     async fn read(self, store: &dyn MessageQueries) -> Result<Totals, StoreError> {
         store.totals(self).await
     }
-
-    fn is_answered_by(&self, part: &Totals) -> bool {
-        self.breakdown.is_none() || part.breakdown.is_some()
-    }
 }
 
 impl SplitQuery for Vec<MessageId> {

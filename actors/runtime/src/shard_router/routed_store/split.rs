@@ -44,11 +44,6 @@ pub trait SplitQuery: Clone + Serialize + DeserializeOwned + Send + Sync {
         store: &dyn MessageQueries,
     ) -> impl Future<Output = Result<Self::Part, StoreError>> + Send;
 
-    /// Whether a node has understood the query. One of the previous version ignores new fields.
-    fn is_answered_by(&self, _part: &Self::Part) -> bool {
-        true
-    }
-
     /// Prepares a part for another node.
     fn pack(_part: &mut Self::Part) {}
 }
@@ -154,11 +149,7 @@ where {
         let answer = self.ask(node, &request).await;
         let owns = |shard: &Shard| matches!(self.shard_router.ownership().locate(*shard), ShardLocation::Remote(owner, _) if owner == node);
         match answer {
-            Ok((part, moved)) if request.0.is_answered_by(&part) => Ok((part, moved)),
-            Ok((_, moved)) => {
-                let stored = query.only(&(&shards - &moved));
-                Ok((stored.read(&*self.inner).await?, moved))
-            }
+            Ok(answer) => Ok(answer),
             Err(ReadError::Link(LinkError::DeadlineExceeded {
                 outcome: RequestOutcome::Unknown,
             })) if shards.iter().all(owns) => {

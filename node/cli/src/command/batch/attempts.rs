@@ -76,7 +76,7 @@ pub(super) fn is_for_person(json: bool) -> bool {
     !json && output::is_terminal()
 }
 
-/// An API key finds no campaign at a node of 0.6, or if it may not use all its numbers.
+/// An API key finds no campaign if it may not use all its numbers.
 pub(super) fn if_found<T>(reply: Result<T, RequestError>) -> Result<Option<T>, RequestError> {
     match reply {
         Err(error) if error.failure() == Failure::NotFound => Ok(None),

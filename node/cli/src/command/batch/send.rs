@@ -273,8 +273,7 @@ async fn fill(
                 for_creation(args, &request, taken.as_ref(), json),
             )
             .await?;
-            // A node of version 0.6 ignores the audience, so it is added below.
-            if created.batch.audience.is_some() {
+            if taken.is_some() {
                 let id = created.batch.id;
                 audience::watch_copy(client, created)
                     .await?

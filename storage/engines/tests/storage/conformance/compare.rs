@@ -121,7 +121,6 @@ async fn totals(world: &World, naive: &Naive) {
                 totals.held_back,
                 failures,
                 totals.results,
-                totals.single_charges,
             )
         };
         let expected = without_examples(naive.totals(&filter));

@@ -104,13 +104,9 @@ impl Naive {
                     counts[known.state.status as usize] += 1;
                     totals.all[known.state.status as usize] += 1;
                 }
-                if counted && filter.batch.is_none() {
-                    let sum = match chunk.queue.batch() {
-                        Some(_) => &mut totals.results,
-                        None => &mut totals.single_charges,
-                    };
+                if counted && filter.batch.is_none() && chunk.queue.batch().is_some() {
                     let charges = known.state.results.all().filter(|one| one.is_charge());
-                    charges.for_each(|charge| sum.add(charge, 1));
+                    charges.for_each(|charge| totals.results.add(charge, 1));
                 }
                 if counted && filter.batch.is_some() {
                     known

@@ -16,8 +16,8 @@ Object = dict[str, Any]
 
 CLUSTER: Object = {"replicas": 3, "database": {"contactPoints": ["db-1:9042", "db-2:9042"]}}
 ALL_OPTIONS: Object = yaml.safe_load(Path(__file__).with_name("all-options.yaml").read_text())
-# The commit of version 0.6.
-RELEASED = "edc2745"
+# The commit of version 0.7.
+RELEASED = "99e59e8"
 
 
 class Failed(Exception):

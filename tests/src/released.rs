@@ -21,7 +21,7 @@ pub mod meta_format;
 mod responses;
 mod script;
 
-pub const VERSIONS: [&str; 6] = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"];
+pub const VERSIONS: [&str; 7] = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"];
 
 /// Returns the folder with the interfaces of a version.
 pub fn interface_folder(version: &str) -> PathBuf {

@@ -32,6 +32,9 @@ const BEFORE_0_5: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 /// The versions for which [`WORDS_AFTER_0_5`] are excused.
 const BEFORE_0_6: [&str; 5] = ["0.1", "0.2", "0.3", "0.4", "0.5"];
 
+/// The versions for which [`WORDS_AFTER_0_6`] are excused.
+const BEFORE_0_7: [&str; 6] = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"];
+
 /// Differences from 0.1 that break no client. The change feed has new types of entries, which can
 /// lack these fields. But it returns these types only on request.
 const INTENDED_CHANGES: [&str; 2] = [
@@ -275,7 +278,7 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
-    let mut new_words = WORDS_AFTER_0_6.to_vec();
+    let mut new_words = Vec::new();
     if BEFORE_0_4.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
         new_words.extend(NEW_WORDS);
@@ -288,6 +291,9 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     }
     if BEFORE_0_6.contains(&version) {
         new_words.extend(WORDS_AFTER_0_5);
+    }
+    if BEFORE_0_7.contains(&version) {
+        new_words.extend(WORDS_AFTER_0_6);
     }
     changes.retain(|change| !adds_only(&new_words, change));
     // The quick build has no linked phones, so only the full build checks their metrics.

@@ -24,8 +24,8 @@ fn assert_refused(folder: &Path, file: &str, code: i32, reason: &str) {
 #[test]
 fn files_of_every_release_are_verified_without_a_node() {
     let folder = tempfile::tempdir().unwrap();
-    let phones = ["0.5/linked_phone", "0.6/linked_phone"];
-    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"]
+    let phones = ["0.5/linked_phone", "0.6/linked_phone", "0.7/linked_phone"];
+    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"]
         .into_iter()
         .chain(phones)
     {

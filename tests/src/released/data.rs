@@ -13,6 +13,8 @@
 //! | `linked_phone/folder.tar.gz` | its data folder, because a restore or an import ends the session |
 //! | `blocks/` | an export with a block of the daily limit, which only a node with a database reserves |
 //! | `blocks/written_at` | the Unix time at which that node ran, with the real clock |
+//! | `kept_days/` | an export with the totals of a day whose messages the version has deleted |
+//! | `kept_days/later.txt` | the requests that wait for that deletion |
 //!
 //! Sessions, idempotency keys, files and waiting messages end within hours or days. So all
 //! processes run with a clock that is set back to the day on which the data was written. A node
@@ -51,7 +53,12 @@ const READ_AFTER: i64 = 600;
 /// Seconds after which the month of the data is over, and so is the next one.
 const REPORT_AFTER: i64 = 70 * 86_400;
 
+/// Seconds after which the default retention has deleted the week of the data.
+const DELETED_AFTER: i64 = 120 * 86_400;
+
 const BLOCKS: &str = "blocks";
+
+const KEPT_DAYS: &str = "kept_days";
 
 const TIME_FILE: &str = "written_at";
 
@@ -79,8 +86,7 @@ pub struct StoredData {
     home: TempDir,
     /// Address of the test server for linked phones.
     whatsapp: Option<String>,
-    /// Whether the version is one of [`EXCUSED_VERSIONS`].
-    is_excused: bool,
+    version: String,
 }
 
 impl StoredData {
@@ -115,6 +121,17 @@ impl StoredData {
             NodeOptions::new(),
         )?;
         data.files = files;
+        Ok(data)
+    }
+
+    /// Prepares to read the totals of deleted messages, with a single node.
+    ///
+    /// # Errors
+    /// A temporary folder cannot be created.
+    pub fn with_kept_days(version: &str, program: &'static Program) -> Result<Self> {
+        let now = WRITTEN_AT + DELETED_AFTER + READ_AFTER;
+        let mut data = Self::at(now, version, program, NodeOptions::new())?;
+        data.files.push(KEPT_DAYS);
         Ok(data)
     }
 
@@ -187,11 +204,11 @@ impl StoredData {
     /// See [`Self::read`]. Or a response differs.
     pub async fn check(self) -> Result<()> {
         let released = read_text(&self.files.join("responses.ndjson"))?;
-        let is_excused = self.is_excused;
+        let version = self.version.clone();
         let responses = self.read().await?;
         let is_complete = released.lines().count() == responses.len();
         ensure!(is_complete, "read.txt has changed: write the data again");
-        compare(&released, &responses, is_excused)
+        compare(&released, &responses, &version)
     }
 
     /// Like [`Self::check`], for the rows that do not age, with the real clock.
@@ -202,8 +219,8 @@ impl StoredData {
         let options = self.options.run_as(Program::UnderTest);
         self.options = options.with("storage.retention", "3650d");
         let released = read_text(&self.files.join("responses.ndjson"))?;
-        let is_excused = self.is_excused;
-        compare(&released, &self.read_with(&[LASTING]).await?, is_excused)
+        let version = self.version.clone();
+        compare(&released, &self.read_with(&[LASTING]).await?, &version)
     }
 
     fn with_stored_key(mut self) -> Result<Self> {
@@ -234,7 +251,7 @@ impl StoredData {
             options: options.run_as(Program::Shifted { of, seconds }),
             home: temp_folder()?,
             whatsapp: None,
-            is_excused: EXCUSED_VERSIONS.contains(&version),
+            version: version.to_owned(),
         })
     }
 
@@ -295,16 +312,18 @@ impl StoredData {
     }
 }
 
-fn compare(released: &str, responses: &[Value], is_excused: bool) -> Result<()> {
+fn compare(released: &str, responses: &[Value], version: &str) -> Result<()> {
     let mut changes = Vec::new();
     for (released, today) in released.lines().zip(responses) {
         let request = format!("{} ", today["request"]);
         let released = serde_json::from_str(released)?;
         let mut today = today.clone();
-        deleted_number::leave_out(&mut today);
+        if deleted_number::VERSIONS.contains(&version) {
+            deleted_number::leave_out(&mut today);
+        }
         changes.extend(differences(&request, &released, &today));
     }
-    if is_excused {
+    if EXCUSED_VERSIONS.contains(&version) {
         changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
     }
     ensure!(changes.is_empty(), "\n{}", changes.join("\n"));

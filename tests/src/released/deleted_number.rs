@@ -3,6 +3,8 @@
 
 use serde_json::Value;
 
+pub(super) const VERSIONS: [&str; 5] = ["0.2", "0.3", "0.4", "0.5", "0.6"];
+
 /// The person who wrote to the number `closed` of `fill.txt`, and never got an answer.
 const PERSON: &str = "+966500000076";
 

@@ -50,6 +50,11 @@ async fn tables_of_0_6_are_read() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_7_are_read() -> Result<()> {
+    check_tables("0.7").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with the previous version"]
 async fn manual_write_released_data() -> Result<()> {
     let cql = Cql::shared("released tables").await;

@@ -12,6 +12,7 @@ use zajil_model::lifecycle::Status;
 use zajil_tests::clock::wall_micros;
 use zajil_tests::customer::Customer;
 use zajil_tests::node::{Node, NodeOptions};
+use zajil_tests::previous_version::VERSION;
 use zajil_tests::program::Program;
 use zajil_tests::released::data::StoredData;
 use zajil_tests::released::data_folder;
@@ -203,4 +204,39 @@ async fn data_of_0_6_shows_its_past_month() -> Result<()> {
     assert_eq!(deleted.len(), 1);
     assert_eq!(deleted[0]["instance"]["name"], "closed");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_0_7_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.7", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_7_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.7", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn daily_limit_counts_the_block_of_0_7() -> Result<()> {
+    let data = StoredData::with_blocks("0.7", &Program::UnderTest)?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn totals_of_0_7_outlive_their_messages() -> Result<()> {
+    let data = StoredData::with_kept_days("0.7", &Program::UnderTest)?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn manual_write_released_kept_days() -> Result<()> {
+    let written = StoredData::fill_kept_days(VERSION).await?;
+
+    let data = || StoredData::with_kept_days(VERSION, &Program::Previous);
+    let first = data()?.import().await?.read().await?;
+    let second = data()?.import().await?.read().await?;
+    written.write_responses(vec![first, second])
 }

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::{BLOCKS, StoredData, TIME_FILE, WRITTEN_AT};
+use super::{BLOCKS, DELETED_AFTER, KEPT_DAYS, StoredData, TIME_FILE, WRITTEN_AT};
 use crate::clock::wall_micros;
 use crate::node::NodeOptions;
 use crate::program::Program;
@@ -45,6 +45,26 @@ impl StoredData {
         let data = data.with_stored_key()?;
         data.fill_and_export().await?;
         fs::write(data.files.join(TIME_FILE), format!("{now}\n"))?;
+        Ok(data)
+    }
+
+    /// Replaces the data that [`Self::with_kept_days`] reads. Its `secrets.key` must exist.
+    ///
+    /// # Errors
+    /// A request or a command fails.
+    pub async fn fill_kept_days(version: &str) -> Result<Self> {
+        let options = NodeOptions::new().with("storage.retention_pause", "0ms");
+        let mut data = Self::empty(version, &Program::Previous, options)?;
+        data.files.push(KEPT_DAYS);
+        let mut data = data.with_stored_key()?;
+        data.fill_and_export().await?;
+        data.options = data.options.run_as(Program::Shifted {
+            of: &Program::Previous,
+            seconds: WRITTEN_AT + DELETED_AFTER - wall_micros() / 1_000_000,
+        });
+        data.run(&["later.txt"], data.names()?).await?;
+        data.command(&["export", "--out", "later"]).await?;
+        fs::copy(data.home.path().join("later"), data.files.join("export"))?;
         Ok(data)
     }
 

@@ -25,10 +25,17 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Fails with [`StoreError::Full`] as [`DiskPressure::admit`] says.
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
 
-    /// Whether a conditional write changes all its partitions in one step. A database needs
-    /// requests for each partition, and readers see the rows of one partition after the other.
+    /// Whether a conditional write changes all its partitions in one step. A database needs several
+    /// requests for each partition.
     fn writes_partitions_at_once(&self) -> bool {
         true
+    }
+
+    /// Completes or cancels the writes of several partitions that any node has begun. Returns
+    /// whether none of them remains, so that none can take effect later. No node of version 0.7 may
+    /// be running, because its writes cannot be cancelled safely.
+    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+        Ok(true)
     }
 
     /// Tells how full the disk is. The disks of a database are not seen.

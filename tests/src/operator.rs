@@ -200,8 +200,7 @@ impl Operator {
 
     /// Sends a request that creates an instance, and repeats it while the database is too slow.
     ///
-    /// After a 503 response, the instance may exist and still disappear, because a node rolls back
-    /// interrupted writes a minute later. So the instance is deleted before the next attempt.
+    /// After a 503 response, the instance may exist. So it is deleted before the next attempt.
     ///
     /// # Panics
     /// The outcome is still unknown after `CREATION_TIMEOUT`.

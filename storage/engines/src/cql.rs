@@ -178,7 +178,8 @@ impl CqlStore {
     ) -> Result<CqlInner, CqlOpenError> {
         zajil_storage::metrics::describe_cql();
         let db = Arc::new(CqlDatabase::connect(&config).await?);
-        tasks::finish_intents(&db).await;
+        // Before this node builds on their rows. If it fails, the sweep reports that and retries.
+        intents::earlier::finish_abandoned(&db).await.ok();
         let open_context = OpenContext::new(Arc::clone(&db), handle, config.budgets);
         Ok(CqlInner {
             db,

@@ -6,13 +6,19 @@
 
 #![cfg_attr(
     not(feature = "cql"),
-    allow(dead_code, reason = "the CQL store uses more of the shared modules")
+    allow(
+        dead_code,
+        unused_imports,
+        reason = "the CQL store uses more of the shared modules"
+    )
 )]
 
 mod codec;
 #[cfg(feature = "cql")]
 pub mod cql;
 pub mod embedded;
+#[cfg(any(feature = "cql", feature = "test-util"))]
+mod intents;
 mod kv;
 #[cfg(feature = "test-util")]
 pub mod memory;
@@ -23,6 +29,8 @@ pub mod transfer;
 #[cfg(feature = "cql")]
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
+#[cfg(feature = "test-util")]
+pub use intents::simulated::{Connection, RequestFault};
 #[cfg(feature = "test-util")]
 pub use memory::MemoryStore;
 pub use projection::{Budgets, SHARD_MEMORY_BUDGETS};

@@ -88,8 +88,11 @@ impl Bill {
         let cost = if rows.iter().all(is_plain) {
             plain
         } else if plain.partitions > 1.0 {
-            // An intent is written, decided and deleted, and each row is read and written.
-            Cost::plain(2, 2) + Cost::paxos(1 + 2 * rows.len())
+            // The slot of an intent is read and written three times. A row is locked and unlocked,
+            // and read before if it has no condition.
+            let locked = || rows.iter().filter(|row| !is_plain(row));
+            let reads = locked().filter(|row| row.condition == Condition::None);
+            plain + Cost::paxos(4 + 2 * locked().count() + reads.count())
         } else {
             Cost::paxos(1 + usize::from(first.condition == Condition::None))
         };

@@ -21,7 +21,7 @@ pub(super) fn row_key() -> RowKey {
 /// Fails if the nodes of the keyspace use another datacenter. One without copies of the data is
 /// replaced: it has been removed, or the keyspace was restored elsewhere.
 pub(super) async fn claim(db: &CqlDatabase, keyspace: &str, own: &str) -> Result<(), CqlOpenError> {
-    let mut swap = db.statements.row_writes.swap.clone();
+    let mut swap = db.statements.row_writes.set_if_equal.clone();
     swap.statement
         .set_serial_consistency(Some(SerialConsistency::Serial));
     let (key, mut wait) = (row_key(), SchemaWait::begun());

@@ -80,7 +80,7 @@ impl CqlDatabase {
         warn_of_unused_servers(&session, &datacenter);
         let copies = schema::prepare(&session, config, &datacenter).await?;
         let profiles = Profiles::new(&datacenter, copies, config.timeouts);
-        let statements = Statements::prepare(&session, &profiles, &config.keyspace).await;
+        let statements = Box::pin(Statements::prepare(&session, &profiles, &config.keyspace)).await;
         let statements = statements.map_err(|error| CqlOpenError::Step {
             operation: "prepare the statements".to_owned(),
             reason: error.to_string(),

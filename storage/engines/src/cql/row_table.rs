@@ -1,14 +1,14 @@
 //! Rows in a CQL table: reads, and conditional writes within one partition.
 
-use zajil_storage::{
-    Condition, RowKey, RowWrite, StoreError, Table, WriteResult, idempotency, is_violated,
-};
+use scylla::serialize::row::SerializeRow;
+use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, idempotency};
 
-use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
+use super::db::CqlDatabase;
 use super::either_values::EitherValues::{Left, Right};
 use super::request_error::RequestError;
 use super::shared_requests::{self, PlainRequest};
 use super::statements::{Prepared, RequestKind};
+use crate::intents::{StoredRow, Swap, UNCONDITIONAL_TABLES, visible_value};
 
 mod full_scan;
 mod listing;
@@ -20,29 +20,6 @@ pub(super) use listing::{rows, rows_at};
 pub(super) use packing::{MAX_PARTITIONS, MAX_SHARED_BYTES, PlainWrite, ROW_OVERHEAD, pack};
 pub(super) use prefixes::{Wanted, rows_of_many};
 
-/// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
-/// added.
-const UNCONDITIONAL_TABLES: [Table; 18] = [
-    Table::Checkpoints,
-    Table::Audit,
-    Table::RefusedRows,
-    Table::Inbound,
-    Table::ChannelIds,
-    Table::Conversations,
-    Table::ChannelTemplates,
-    Table::Events,
-    Table::IdempotencyDays,
-    Table::EndpointProgress,
-    Table::Deliveries,
-    Table::MediaParts,
-    Table::ChannelMedia,
-    Table::MediaDownloads,
-    Table::People,
-    Table::DeviceRows,
-    Table::Places,
-    Table::StatusBodies,
-];
-
 /// Tables with unique names, leases, owners and limits. A read must not miss an acknowledged write,
 /// because decisions depend on it.
 const SERIAL_TABLES: [Table; 6] = [
@@ -53,19 +30,6 @@ const SERIAL_TABLES: [Table; 6] = [
     Table::ShardOwners,
     Table::DayCaps,
 ];
-
-/// Maximum number of attempts for a conditional write, in case of concurrent writes or an unknown
-/// outcome.
-const MAX_ATTEMPTS: u32 = 8;
-
-/// Whether a row is written without compare-and-set.
-///
-/// This requires that the row is never written conditionally. The database orders conditional
-/// writes by its own clock, and other writes by the clock of this node. If both were mixed in a
-/// row, a write could be lost when the clocks differ.
-pub(super) fn is_plain(key: &RowKey) -> bool {
-    UNCONDITIONAL_TABLES.contains(&key.table) || idempotency::is_owner_row(key)
-}
 
 /// Seconds after which the database deletes a plain row; 0 means never.
 fn time_to_live(key: &RowKey) -> i32 {
@@ -87,27 +51,22 @@ pub(super) async fn row(db: &CqlDatabase, key: &RowKey) -> Result<Option<Vec<u8>
         &db.statements.row_reads.get
     };
     let read = read_with(db, statement, key).await;
-    read.map_err(|failed| failed.of("read a row"))
-}
-
-/// Reads a row with serial consistency, so that no acknowledged conditional write is missed.
-pub(super) async fn read_serial(
-    db: &CqlDatabase,
-    key: &RowKey,
-) -> Result<Option<Vec<u8>>, StoreError> {
-    let read = read_with(db, &db.statements.row_reads.get_serial, key).await;
-    read.map_err(|failed| failed.of("read a row"))
+    visible_value(db, key, read.map_err(|failed| failed.of("read a row"))?).await
 }
 
 pub(super) async fn read_with(
     db: &CqlDatabase,
     statement: &Prepared,
     key: &RowKey,
-) -> Result<Option<Vec<u8>>, RequestError> {
+) -> Result<StoredRow, RequestError> {
     let columns = (key.table as i8, &key.partition[..], &key.sort[..]);
-    let row = db.read_first::<(Option<Vec<u8>>,)>(statement, columns);
-    Ok(row.await?.and_then(|(value,)| value))
+    let row = db.read_first::<(Cell, Cell)>(statement, columns);
+    let (value, lock) = row.await?.unwrap_or_default();
+    Ok(StoredRow { value, lock })
 }
+
+/// The column `value` or `lock`.
+type Cell = Option<Vec<u8>>;
 
 /// New value of a row, with timestamp and time to live.
 pub(super) type OwnedPut = (i64, i32, Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
@@ -158,130 +117,66 @@ pub(super) async fn delete_partition(
     deleted.await.map_err(|failed| failed.of("delete rows"))
 }
 
-/// Writes rows of one partition if every condition holds.
-pub(super) async fn write(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteResult, StoreError> {
-    let mut pause = INITIAL_BACKOFF;
-    let mut last = None;
-    for _ in 0..MAX_ATTEMPTS {
-        match attempt(db, rows).await? {
-            WriteAttempt::Written(written) => return Ok(written),
-            WriteAttempt::Again(reason) => last = reason.or(last),
-        }
-        tokio::time::sleep(pause).await;
-        pause = next_backoff(pause);
-    }
-    let reason = last.as_deref().unwrap_or("too many concurrent writes");
-    Err(StoreError::io("write rows", reason))
-}
-
-enum WriteAttempt {
-    Written(WriteResult),
-    /// Nothing was written. The reason is this error of the database, or a concurrent write
-    /// (`None`).
-    Again(Option<String>),
-}
-
-async fn attempt(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteAttempt, StoreError> {
-    let mut rows = rows.to_vec();
-    let conditions: Vec<Condition> = rows.iter().map(|row| row.condition.clone()).collect();
-    if conditions
-        .iter()
-        .all(|condition| *condition == Condition::None)
-    {
-        // These rows may also be written with conditions, so every write of them must have one (see
-        // [`is_plain`]). As the condition, use the current value of the first row.
-        let Some(first) = rows.first_mut() else {
-            return Ok(WriteAttempt::Written(WriteResult::Applied));
-        };
-        let current = read_serial(db, &first.key).await?;
-        first.condition = current.map_or(Condition::Absent, Condition::Is);
-    }
-    match swap(db, &rows).await {
-        Ok(true) => Ok(WriteAttempt::Written(WriteResult::Applied)),
-        Ok(false) => {
-            for (row, condition) in rows.iter().zip(&conditions) {
-                if *condition != Condition::None {
-                    let current = read_serial(db, &row.key).await?;
-                    if is_violated(condition, current.as_deref()) {
-                        let key = row.key.clone();
-                        return Ok(WriteAttempt::Written(WriteResult::Conflict {
-                            key,
-                            current,
-                        }));
-                    }
-                }
-            }
-            Ok(WriteAttempt::Again(None))
-        }
-        Err(failed) if failed.had_no_effect => Ok(WriteAttempt::Again(Some(failed.reason))),
-        Err(failed) => resolve_lost_write(db, &rows, failed).await,
-    }
-}
-
-/// Reads back the outcome of a write whose response was lost.
-async fn resolve_lost_write(
+/// Writes rows of one partition if every condition holds and none of them is locked.
+pub(super) async fn write_unlocked(
     db: &CqlDatabase,
     rows: &[RowWrite],
-    failed: RequestError,
-) -> Result<WriteAttempt, StoreError> {
-    zajil_storage::metrics::cql_unknown("rows");
-    let (mut is_there, mut may_be_repeated) = (true, true);
+) -> Result<bool, RequestError> {
+    let (statements, mut writes) = (&db.statements.row_writes, Vec::new());
     for row in rows {
-        let current = read_serial(db, &row.key).await?;
-        is_there &= current == row.value;
-        may_be_repeated &= !is_violated(&row.condition, current.as_deref());
+        let (value, key) = (row.value.as_deref(), &row.key);
+        let (tab, part, sort) = (key.table as i8, &key.partition[..], &key.sort[..]);
+        let expecting = |before| Right(Left((value, tab, part, sort, before)));
+        writes.push(match &row.condition {
+            Condition::None => (&statements.set, Left((value, tab, part, sort))),
+            Condition::Present => (&statements.set_if_exists, Left((value, tab, part, sort))),
+            Condition::Absent => (&statements.set_if_equal, expecting(None)),
+            Condition::Is(before) if value.is_none() => {
+                let values = (tab, part, sort, before, None::<&[u8]>);
+                (&statements.delete, Right(Right(values)))
+            }
+            Condition::Is(before) => (&statements.set_if_equal, expecting(Some(&before[..]))),
+        });
     }
-    if is_there {
-        return Ok(WriteAttempt::Written(WriteResult::Applied));
-    }
-    if may_be_repeated {
-        return Ok(WriteAttempt::Again(Some(failed.reason)));
-    }
-    // Another write has changed the rows. It is unknown whether this write had succeeded before.
-    Err(failed.of("write rows"))
+    write_together(db, writes).await
 }
 
-/// New and expected value of a row.
-type Swap = (Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>, Option<Vec<u8>>);
-
-/// New value of a row.
-type Set = (Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
-
-/// Writes rows of one partition by compare-and-set. If there are several rows, at least one must
-/// have a condition.
-pub(super) async fn swap(db: &CqlDatabase, rows: &[RowWrite]) -> Result<bool, RequestError> {
-    let set = |row: &RowWrite| -> Set {
-        let key = row.key.clone();
-        (row.value.clone(), key.table as i8, key.partition, key.sort)
-    };
-    let swap = |row: &RowWrite, before: Option<Vec<u8>>| -> Swap {
-        let (value, table, partition, sort) = set(row);
-        (value, table, partition, sort, before)
-    };
-    let statements = &db.statements.row_writes;
-    let write = |row: &RowWrite| match &row.condition {
-        Condition::None => (&statements.set, Left(set(row))),
-        Condition::Present => (&statements.set_if_exists, Left(set(row))),
-        Condition::Absent => (&statements.swap, Right(swap(row, None))),
-        Condition::Is(value) => (&statements.swap, Right(swap(row, Some(value.clone())))),
-    };
-    let [row] = rows else {
-        let writes = rows.iter().map(write).collect();
-        return db.batch(RequestKind::Conditional, 1, writes).await;
-    };
-    let (statement, values) = write(row);
-    match row.condition {
-        Condition::None => db.write(statement, values).await.map(|()| true),
-        _ => db.write_if(statement, values).await,
+/// Replaces the values and locks of rows of one partition by compare-and-set.
+pub(super) async fn swap(db: &CqlDatabase, swaps: &[Swap]) -> Result<bool, RequestError> {
+    let (statements, mut writes) = (&db.statements.row_writes, Vec::new());
+    for Swap { key, before, after } in swaps {
+        let (tab, part, sort) = (key.table as i8, &key.partition[..], &key.sort[..]);
+        let (value, lock) = (before.value.as_deref(), before.lock.as_deref());
+        writes.push(if *after == StoredRow::default() {
+            (&statements.delete, Left((tab, part, sort, value, lock)))
+        } else {
+            let (new_value, new_lock) = (after.value.as_deref(), after.lock.as_deref());
+            let values = (new_value, new_lock, tab, part, sort, value, lock);
+            (&statements.swap, Right(values))
+        });
     }
+    write_together(db, writes).await
+}
+
+async fn write_together<V: SerializeRow>(
+    db: &CqlDatabase,
+    mut writes: Vec<(&Prepared, V)>,
+) -> Result<bool, RequestError> {
+    if writes.len() == 1 {
+        let (statement, values) = writes.remove(0);
+        return db.write_if(statement, values).await;
+    }
+    db.batch(RequestKind::Conditional, 1, writes).await
 }
 
 #[cfg(test)]
 mod tests {
     use zajil_model::id::Epoch;
+    use zajil_storage::WriteResult;
 
     use super::super::{intents, testing};
     use super::*;
+    use crate::intents::is_plain;
 
     #[test]
     fn database_deletes_status_bodies_after_eight_days() {

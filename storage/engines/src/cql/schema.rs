@@ -123,9 +123,27 @@ pub(super) async fn prepare(
     )
     .await?;
     migrate(session, config.clock.as_ref()).await?;
+    add_lock_column(session, keyspace).await?;
     table_options::replace_defaults(session, keyspace).await;
     Box::pin(server_settings::warn(session, config, datacenter)).await;
     Ok(stored)
+}
+
+/// Adds the column in which [intents](crate::intents) lock rows. It is not part of a version, because
+/// nodes of 0.7 ignore an unknown column, but would not start with an unknown version.
+async fn add_lock_column(session: &Session, keyspace: &str) -> Result<(), CqlOpenError> {
+    let (read, mut schema_wait) = (
+        format!("SELECT lock FROM {keyspace}.rows"),
+        SchemaWait::begun(),
+    );
+    while session.prepare(read.as_str()).await.is_err() {
+        match run(session, "ALTER TABLE rows ADD lock blob").await {
+            Ok(()) => break,
+            // Another node may be adding the column.
+            Err(error) => schema_wait.wait(error).await?,
+        }
+    }
+    Ok(())
 }
 
 /// Fails if the datacenter cannot reach a quorum of the copies even when all its servers are up.

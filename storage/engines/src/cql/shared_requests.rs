@@ -155,7 +155,7 @@ async fn gather(db: Arc<CqlDatabase>, handle: Handle, mut waiting: mpsc::Receive
             let db = Arc::clone(&db);
             handle.spawn_boxed(async move {
                 let read = row_table::read_with(&db, &db.statements.row_reads.get, &key);
-                answer(replies, &read.await);
+                answer(replies, &read.await.map(|row| row.value));
             });
         }
     }

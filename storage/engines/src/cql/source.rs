@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
@@ -64,7 +63,7 @@ impl CqlStore {
 }
 
 async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource, StoreError> {
-    intents::finish_older_than(&shared.db, Duration::ZERO).await?;
+    intents::finish_all(&shared.db).await?;
     let mut reading = JoinSet::new();
     let mut projections = Vec::new();
     // Shards that are read together are of different groups, because reads of one head compete.

@@ -138,6 +138,7 @@ pub(super) struct Statements {
     pub(super) row_reads: RowReads,
     pub(super) row_writes: RowWrites,
     pub(super) intents: IntentStatements,
+    pub(super) earlier_intents: EarlierIntentStatements,
 }
 
 impl Statements {
@@ -164,6 +165,7 @@ impl Statements {
             row_reads: RowReads::prepare(&with).await?,
             row_writes: RowWrites::prepare(&with).await?,
             intents: IntentStatements::prepare(&with).await?,
+            earlier_intents: EarlierIntentStatements::prepare(&with).await?,
         })
     }
 }
@@ -270,34 +272,37 @@ statements! {
     RowReads {
         partitions: Scan = "SELECT DISTINCT tab, part FROM KEYSPACE.rows",
         all: Scan =
-            "SELECT token(tab, part), tab, part, sort, value FROM KEYSPACE.rows \
+            "SELECT token(tab, part), tab, part, sort, value, lock FROM KEYSPACE.rows \
              WHERE token(tab, part) >= ? AND token(tab, part) <= ?",
         range_of_all: Scan =
-            "SELECT token(tab, part), tab, part, sort, value FROM KEYSPACE.rows \
+            "SELECT token(tab, part), tab, part, sort, value, lock FROM KEYSPACE.rows \
              WHERE token(tab, part) >= ? AND token(tab, part) <= ? AND sort >= ? AND sort < ? \
              ALLOW FILTERING",
-        get: Read = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
+        get: Read = "SELECT value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
         get_many: Read =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?",
+            "SELECT sort, value, lock FROM KEYSPACE.rows \
+             WHERE tab = ? AND part = ? AND sort IN ?",
         range_of_many: Scan =
-            "SELECT part, sort, value FROM KEYSPACE.rows \
+            "SELECT part, sort, value, lock FROM KEYSPACE.rows \
              WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ? LIMIT ?",
         get_serial: Serial =
-            "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
-        scan_up: Scan = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
+            "SELECT value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
+        scan_up: Scan = "SELECT sort, value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
         scan_up_after: Scan =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort > ?",
+            "SELECT sort, value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort > ?",
         scan_down: Scan =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? ORDER BY sort DESC",
+            "SELECT sort, value, lock FROM KEYSPACE.rows \
+             WHERE tab = ? AND part = ? ORDER BY sort DESC",
         scan_down_after: Scan =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort < ? \
+            "SELECT sort, value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort < ? \
              ORDER BY sort DESC",
-        scan_up_serial: Serial = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
+        scan_up_serial: Serial =
+            "SELECT sort, value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
         range_up: Scan =
-            "SELECT sort, value FROM KEYSPACE.rows \
+            "SELECT sort, value, lock FROM KEYSPACE.rows \
              WHERE tab = ? AND part = ? AND sort >= ? AND sort < ?",
         range_down: Scan =
-            "SELECT sort, value FROM KEYSPACE.rows \
+            "SELECT sort, value, lock FROM KEYSPACE.rows \
              WHERE tab = ? AND part = ? AND sort >= ? AND sort < ? ORDER BY sort DESC",
     }
 
@@ -306,29 +311,41 @@ statements! {
             "UPDATE KEYSPACE.rows USING TIMESTAMP ? AND TTL ? SET value = ? \
              WHERE tab = ? AND part = ? AND sort = ?",
         set: Conditional =
-            "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ?",
-        swap: Conditional =
             "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? \
-             IF value = ?",
+             IF lock = null",
+        set_if_equal: Conditional =
+            "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? \
+             IF value = ? AND lock = null",
         set_if_exists: Conditional =
             "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? \
-             IF value != null",
+             IF value != null AND lock = null",
+        swap: Conditional =
+            "UPDATE KEYSPACE.rows SET value = ?, lock = ? WHERE tab = ? AND part = ? AND sort = ? \
+             IF value = ? AND lock = ?",
+        // A deleted row counts as one deletion marker, but two deleted columns count as two.
+        delete: Conditional =
+            "DELETE FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ? \
+             IF value = ? AND lock = ?",
         delete_partition: Append =
             "DELETE FROM KEYSPACE.rows USING TIMESTAMP ? WHERE tab = ? AND part = ?",
     }
 
     IntentStatements {
-        put: Append =
-            "INSERT INTO KEYSPACE.intents (bucket, id, begun, writes) VALUES (?, ?, ?, ?) \
-             USING TIMESTAMP ?",
+        get: Serial =
+            "SELECT begun, state, writes FROM KEYSPACE.intents WHERE bucket = ? AND id = ?",
+        swap: Conditional =
+            "UPDATE KEYSPACE.intents SET begun = ?, state = ?, writes = ? \
+             WHERE bucket = ? AND id = ? IF begun = ? AND state = ?",
+        slots: Scan = "SELECT begun, state, writes FROM KEYSPACE.intents WHERE bucket IN ? LIMIT ?",
+    }
+
+    EarlierIntentStatements {
         // `state = null` alone would also hold for a deleted intent, so compare `begun`, too.
         decide: Conditional =
             "UPDATE KEYSPACE.intents SET state = ? WHERE bucket = ? AND id = ? \
              IF state = null AND begun = ?",
-        state: Serial = "SELECT state FROM KEYSPACE.intents WHERE bucket = ? AND id = ?",
         drop: Append = "DELETE FROM KEYSPACE.intents WHERE bucket = ? AND id = ?",
         range: Scan =
-            "SELECT id, begun, writes, state FROM KEYSPACE.intents \
-             WHERE bucket = ? AND id >= ? AND id <= ?",
+            "SELECT id, begun FROM KEYSPACE.intents WHERE bucket = ? AND id >= ? AND id <= ?",
     }
 }

@@ -115,6 +115,13 @@ impl RowStore for CqlStore {
         false
     }
 
+    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+        self.shared.check()?;
+        let db = Arc::clone(&self.shared.db);
+        self.run(async move { intents::finish_all(&db).await })
+            .await
+    }
+
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
         self.shared.check()?;
         let (db, key) = (Arc::clone(&self.shared.db), key.clone());

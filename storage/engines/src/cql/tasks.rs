@@ -11,16 +11,20 @@ use zajil_model::id::Shard;
 use zajil_storage::{StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
-use super::db::CqlDatabase;
 use super::person_index::fill;
 use super::shard::ShardProjection;
 use super::{CqlInner, intents};
+use crate::intents::Sweep;
 
 /// Interval between checks for stalled groups. A group counts as stalled after ten seconds.
 const STALLED_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Interval between searches for interrupted writes.
-const INTENTS_INTERVAL: Duration = Duration::from_secs(60);
+/// Interval between searches for interrupted writes, each of which takes one request. The second
+/// search that finds a write finishes it.
+const INTENTS_INTERVAL: Duration = Duration::from_secs(20);
+
+/// Every third search includes the writes of version 0.7, which takes 16 more requests.
+const EARLIER_INTENTS_ROUNDS: u64 = 3;
 
 /// Pause of the backfill while no shard has work or room for it. A flush makes room.
 const BACKFILL_PAUSE: Duration = Duration::from_secs(1);
@@ -93,23 +97,22 @@ async fn report_stalled(shared: Weak<CqlInner>) {
 }
 
 async fn finish_intents_periodically(shared: Weak<CqlInner>) {
-    loop {
+    let (mut sweep, mut earlier) = (Sweep::default(), Ok(()));
+    for round in 1_u64.. {
         tokio::time::sleep(INTENTS_INTERVAL).await;
-        let Some(shared) = shared.upgrade() else {
+        let Some(db) = shared.upgrade().map(|shared| Arc::clone(&shared.db)) else {
             return;
         };
-        finish_intents(&shared.db).await;
-    }
-}
-
-/// Completes or reverts writes whose writer has died. A failure is only reported, so that the store
-/// can start and work without it. The next run tries again.
-pub(super) async fn finish_intents(db: &CqlDatabase) {
-    let finished = intents::finish_abandoned(db).await;
-    db.intents_fail.store(finished.is_err(), Ordering::Release);
-    metrics::cql_interrupted_writes(finished.is_err());
-    if let Err(error) = finished {
-        tracing::warn!(%error, "cannot finish interrupted writes; retrying in a minute");
+        if round.is_multiple_of(EARLIER_INTENTS_ROUNDS) {
+            earlier = intents::earlier::finish_abandoned(&db).await.map(drop);
+        }
+        // A failure is only reported, because the store can work without a sweep.
+        let finished = sweep.run(&*db).await.and(earlier.clone());
+        db.intents_fail.store(finished.is_err(), Ordering::Release);
+        metrics::cql_interrupted_writes(finished.is_err());
+        if let Err(error) = finished {
+            tracing::warn!(%error, "cannot finish interrupted writes; retrying");
+        }
     }
 }
 

@@ -35,15 +35,14 @@ CREATE TABLE kv (
 );
 
 -- Accounts, contacts and other rows that are not in the logs. `tab` is the number of the table.
--- Rows of one partition are read together.
+-- Rows of one partition are read together. A starting node adds the column `lock`.
 CREATE TABLE rows (
   tab tinyint, part blob, sort blob, value blob,
   PRIMARY KEY ((tab, part), sort)
 );
 
 -- Plans for writes to several partitions of `rows`. If the writer dies, another node completes or
--- reverts the write. Each plan is in one of 16 partitions, chosen at random. There are so few,
--- because all of them are read every minute to find abandoned writes.
+-- cancels the write. There are few partitions, because all are read to find abandoned writes.
 CREATE TABLE intents (
   bucket tinyint, id bigint, begun bigint, writes blob, state tinyint,
   PRIMARY KEY (bucket, id)

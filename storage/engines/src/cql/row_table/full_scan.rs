@@ -7,14 +7,16 @@ use std::ops::ControlFlow;
 
 use zajil_storage::{Blob, Row, RowKey, ScanPage, StoreError, Table};
 
+use super::Cell;
 use super::listing::MAX_SORT_KEY;
 use crate::cql::db::CqlDatabase;
 use crate::cql::request_error::RequestError;
 use crate::cql::split_range;
+use crate::intents::{StoredRow, visible_value};
 use crate::kv::{Direction, KeyRange};
 
-/// Token, table, partition, sort key and value of a row.
-type Columns = (i64, i8, Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+/// Token, table, partition, sort key, value and lock of a row.
+type Columns = (i64, i8, Vec<u8>, Vec<u8>, Cell, Cell);
 
 /// Visits each row once, until `visit` breaks with the result.
 pub(in crate::cql) async fn each_row(
@@ -56,10 +58,15 @@ async fn each_row_in(
 ) -> Result<(), StoreError> {
     let reads = &db.statements.row_reads;
     while let Some(section) = sections.pop() {
-        let (mut last, mut result) = (None, None);
-        let each = |(token, table, partition, sort, value): Columns| {
+        let (mut last, mut result, mut locked) = (None, None, None);
+        let each = |(token, table, partition, sort, value, lock): Columns| {
             last = Some((token, sort.clone()));
             let flow = match (Table::from_number(table.cast_unsigned()), value) {
+                (Some(table), value) if lock.is_some() => {
+                    let key = RowKey::new(table, partition, sort);
+                    locked = Some((token, key, StoredRow { value, lock }));
+                    return ControlFlow::Break(());
+                }
                 // Deleted rows may still exist, without a value.
                 (_, None) => ControlFlow::Continue(()),
                 (None, _) => {
@@ -82,7 +89,14 @@ async fn each_row_in(
         if let Some(result) = result {
             return result;
         }
-        if let Err(failed) = read {
+        if let Some((token, key, row)) = locked {
+            sections.extend(section.behind(token, &key.sort));
+            if let Some(value) = visible_value(db, &key, row).await?
+                && let ControlFlow::Break(result) = visit(token, Row { key, value })
+            {
+                return result;
+            }
+        } else if let Err(failed) = read {
             let rest = section.rest(&failed, last);
             if rest.is_empty() {
                 return Err(failed.of("read rows"));
@@ -112,23 +126,28 @@ impl Section {
         later.into_iter().chain([rest]).collect()
     }
 
+    /// Returns what follows a row of this section, in reverse order.
+    fn behind(self, token: i64, sort: &[u8]) -> Vec<Self> {
+        let from = [sort, &[0]].concat();
+        match self {
+            Self::Tokens(_, to) => Self::from_row(token, from, to),
+            Self::Partition(_, sorts) => vec![Self::Partition(token, KeyRange { from, ..sorts })],
+        }
+    }
+
     /// Returns what remains after a read that failed behind the row `last`, in reverse order. The
     /// list is empty if smaller reads would fail, too.
     fn rest(self, failed: &RequestError, last: Option<(i64, Vec<u8>)>) -> Vec<Self> {
         let partition = |token, from, to| Self::Partition(token, KeyRange { from, to });
-        let next = last.map(|(token, sort)| (token, [&sort[..], &[0]].concat()));
         let end = vec![u8::MAX; MAX_SORT_KEY];
-        match (self, next) {
+        match (self, last) {
             _ if !failed.is_read_failure => Vec::new(),
-            (Self::Tokens(_, to), Some((token, sort))) => Self::from_row(token, sort, to),
+            (section, Some((token, sort))) => section.behind(token, &sort),
             (Self::Tokens(from, to), None) if from < to => {
                 let middle = i64::midpoint(from, to - 1);
                 vec![Self::Tokens(middle + 1, to), Self::Tokens(from, middle)]
             }
             (Self::Tokens(token, _), None) => vec![partition(token, Vec::new(), end)],
-            (Self::Partition(_, sorts), Some((token, sort))) => {
-                vec![partition(token, sort, sorts.to)]
-            }
             (Self::Partition(token, sorts), None) => {
                 let parts = split_range::parts_after(failed, &sorts, Direction::Up).into_iter();
                 parts.map(|sorts| Self::Partition(token, sorts)).collect()

@@ -5,11 +5,12 @@ use std::ops::ControlFlow;
 use scylla::serialize::row::SerializeRow;
 use zajil_storage::{Row, RowKey, StoreError, Table};
 
-use super::SERIAL_TABLES;
+use super::{Cell, SERIAL_TABLES};
 use crate::cql::db::CqlDatabase;
 use crate::cql::request_error::RequestError;
 use crate::cql::split_range;
 use crate::cql::statements::Prepared;
+use crate::intents::{StoredRow, add_locked};
 use crate::kv::{Direction, KeyRange};
 
 /// Table of [`SERIAL_TABLES`] that every node scans repeatedly. These scans are not serial, so they
@@ -35,6 +36,7 @@ struct Listing<'a> {
     partition: &'a [u8],
     limit: usize,
     rows: Vec<Row>,
+    locked: Vec<(RowKey, StoredRow)>,
 }
 
 impl Listing<'_> {
@@ -44,9 +46,11 @@ impl Listing<'_> {
         statement: &Prepared,
         values: impl SerializeRow,
     ) -> Result<(), RequestError> {
-        let visit = |(sort, value): (Vec<u8>, Option<Vec<u8>>)| {
-            if let Some(value) = value {
-                let key = RowKey::new(self.table, self.partition, sort);
+        let visit = |(sort, value, lock): (Vec<u8>, Cell, Cell)| {
+            let key = RowKey::new(self.table, self.partition, sort);
+            if lock.is_some() {
+                self.locked.push((key, StoredRow { value, lock }));
+            } else if let Some(value) = value {
                 self.rows.push(Row { key, value });
             }
             if self.rows.len() < self.limit {
@@ -57,6 +61,17 @@ impl Listing<'_> {
         };
         let page = self.limit.min(INITIAL_PAGE_SIZE);
         self.db.scan(statement, page, values, visit).await
+    }
+
+    async fn into_rows(mut self, reverse: bool) -> Result<Vec<Row>, StoreError> {
+        if !self.locked.is_empty() {
+            add_locked(self.db, &mut self.rows, self.locked).await?;
+            if reverse {
+                self.rows.reverse();
+            }
+            self.rows.truncate(self.limit);
+        }
+        Ok(self.rows)
     }
 }
 
@@ -72,6 +87,7 @@ pub(in crate::cql) async fn rows_at(
         partition,
         limit: usize::MAX,
         rows: Vec::new(),
+        locked: Vec::new(),
     };
     for sorts in sorts.chunks(MAX_NAMED_ROWS) {
         let read = listing.read(
@@ -80,7 +96,7 @@ pub(in crate::cql) async fn rows_at(
         );
         read.await.map_err(|failed| failed.of("read rows"))?;
     }
-    Ok(listing.rows)
+    listing.into_rows(false).await
 }
 
 pub(in crate::cql) async fn rows(
@@ -100,6 +116,7 @@ pub(in crate::cql) async fn rows(
         partition,
         limit,
         rows: Vec::new(),
+        locked: Vec::new(),
     };
     let (reads, tab) = (&db.statements.row_reads, table as i8);
     let is_serial = SERIAL_TABLES.contains(&table) && table != SCANNED_TABLE;
@@ -126,7 +143,7 @@ pub(in crate::cql) async fn rows(
         }
         Err(failed) => return Err(failed.of("read rows")),
     }
-    Ok(listing.rows)
+    listing.into_rows(reverse).await
 }
 
 /// Reads the rows of a partition in several smaller ranges, because it has too many deleted rows

@@ -9,9 +9,11 @@ use std::ops::ControlFlow;
 use futures_util::stream::{self, StreamExt as _};
 use zajil_storage::{Row, RowKey, StoreError};
 
+use super::Cell;
 use super::listing::MAX_SORT_KEY;
 use crate::cql::db::CqlDatabase;
 use crate::cql::statements::PAGE_ROWS;
+use crate::intents::{StoredRow, add_locked};
 
 /// Number of keys in a request. ScyllaDB refuses more than 100 partitions by default.
 const MAX_KEYS: usize = 48;
@@ -120,11 +122,16 @@ async fn read(
     let (statement, count) = (&db.statements.row_reads.range_of_many, partitions.len());
     let partitions = Vec::from_iter(partitions);
     let values = (table as i8, partitions, &keys[0].sort, end, max_returned);
-    let visit = |(partition, sort, value): (Vec<u8>, Vec<u8>, Option<Vec<u8>>)| {
+    let mut locked = Vec::new();
+    let visit = |(partition, sort, value, lock): (Vec<u8>, Vec<u8>, Cell, Cell)| {
         // The database also counts a row without a value towards its limit.
         returned += 1;
         let key = RowKey::new(table, partition, sort);
-        rows.extend(value.map(|value| Row { key, value }));
+        if lock.is_some() {
+            locked.push((key, StoredRow { value, lock }));
+        } else {
+            rows.extend(value.map(|value| Row { key, value }));
+        }
         if rows.len() < limit {
             ControlFlow::Continue(())
         } else {
@@ -133,6 +140,9 @@ async fn read(
     };
     let read = db.scan_partitions(statement, count, limit, values, visit);
     read.await.map_err(|failed| failed.of("read rows"))?;
+    if !locked.is_empty() {
+        add_locked(db, &mut rows, locked).await?;
+    }
     Ok((returned < max_returned).then_some(rows))
 }
 

@@ -77,9 +77,7 @@ impl LossyProxy {
     }
 }
 
-#[test]
-#[ignore = "needs a CQL server: ./test cluster"]
-fn lost_requests_and_responses_neither_lose_nor_repeat_writes() {
+fn lossy_world() -> (World, LossyProxy) {
     let mut lossy_proxy = LossyProxy::new();
     let mut world = World::new(Kind::Cql(SMALL));
     let usual = CqlConfig::new(
@@ -100,6 +98,13 @@ fn lost_requests_and_responses_neither_lose_nor_repeat_writes() {
         ..usual
     }));
     lossy_proxy.lose();
+    (world, lossy_proxy)
+}
+
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn lost_requests_and_responses_neither_lose_nor_repeat_writes() {
+    let (mut world, lossy_proxy) = lossy_world();
     runtime().block_on(async {
         let mut naive = Naive::default();
         let count = RowKey::new(Table::Buckets, "count", "");
@@ -125,6 +130,46 @@ fn lost_requests_and_responses_neither_lose_nor_repeat_writes() {
         let row = world.store.row(&count).await.unwrap().unwrap();
         assert_eq!(row.value, counted.to_be_bytes());
         assert_eq!(counted, ROUNDS);
+    });
+    drop(world);
+    lossy_proxy.end();
+}
+
+/// Two writers compete for two counters in different partitions, which must rise together.
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn lost_requests_never_leave_half_of_a_write() {
+    const EACH: u8 = 5;
+    let (mut world, lossy_proxy) = lossy_world();
+    let keys = [Table::Users, Table::Keys].map(|table| RowKey::new(table, "count", ""));
+    runtime().block_on(async {
+        let count = async || {
+            let (mut confirmed, mut unknown) = (0, 0);
+            while confirmed < EACH {
+                let Ok(row) = world.store.row(&keys[0]).await else {
+                    continue;
+                };
+                let before = row.map(|row| row.value);
+                let next = before.as_ref().map_or(1, |value| value[0] + 1);
+                let condition = before.map_or(Condition::Absent, Condition::Is);
+                let put = |key| RowWrite::put(key, vec![next]).when(condition.clone());
+                match world.store.write(keys.clone().map(put).into()).await {
+                    Ok(WriteResult::Applied) => confirmed += 1,
+                    Ok(WriteResult::Conflict { key, .. }) => assert_eq!(key, keys[0]),
+                    Err(_) => unknown += 1,
+                }
+            }
+            unknown
+        };
+        let (one, other) = futures_util::future::join(count(), count()).await;
+
+        world.reopen(Ending::Dropped).await;
+        assert_eq!(world.store.finish_open_writes().await, Ok(true));
+
+        let value = async |key| world.store.row(key).await.unwrap().unwrap().value[0];
+        let counted = value(&keys[0]).await;
+        assert_eq!(value(&keys[1]).await, counted);
+        assert!((2 * EACH..=2 * EACH + one + other).contains(&counted));
     });
     drop(world);
     lossy_proxy.end();

@@ -1,10 +1,13 @@
-//! Refused rows in the form in which Zajil 0.4 stores and sends them.
+//! What earlier versions have stored: refused rows in the form of Zajil 0.4, and drafts that 0.7 has
+//! created only in part.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::problem::earlier::{self, FieldSentences};
 use zajil_model::problem::{Problem, ProblemCode};
+use zajil_storage::{RowStore, StoreError};
 
-use super::{RefusedRow, RowSource};
+use super::store::ACCOUNTS;
+use super::{BatchRecord, RefusedRow, RowSource};
 
 /// Zajil 0.4 reads only the sentences, and ignores their codes.
 #[derive(Serialize, Deserialize)]
@@ -158,4 +161,19 @@ mod tests {
         assert!(earlier::is_still_reading(&sent_by_04(of_04())));
         assert!(!earlier::is_still_reading(&problem::too_many_uploads()));
     }
+}
+
+/// Stores the other rows of a new batch, if a database lacks them. Zajil 0.7 wrote them after the
+/// batch itself, and completed an interrupted write only as long as nobody had changed the batch.
+/// Without them, no instance would send its rows, and no new owner would find it.
+pub(super) async fn complete_new_rows(
+    store: &dyn RowStore,
+    record: &BatchRecord,
+) -> Result<(), StoreError> {
+    for row in [ACCOUNTS.row(record.id, ()), record.active_row()] {
+        if row.get(store).await?.is_none() {
+            store.write(vec![row.put(&record.account)]).await?;
+        }
+    }
+    Ok(())
 }

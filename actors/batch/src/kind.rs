@@ -19,7 +19,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use super::actor::{BatchActor, BatchMsg};
 use super::record::{BatchRecord, Progress};
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
+use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, earlier, store};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
@@ -55,7 +55,7 @@ impl LoadedBatch {
         let record = record.ok_or(BatchError::NotFound)?;
         let progress = store::PROGRESS.row(id, ()).get(store).await?;
         if record.life.state == BatchState::Draft && progress.is_none() {
-            store::complete_new_rows(store, &record).await?;
+            earlier::complete_new_rows(store, &record).await?;
         }
         Ok(Box::new(Self {
             epoch,

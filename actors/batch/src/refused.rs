@@ -31,9 +31,14 @@ impl Batches {
         after: Option<u64>,
         limit: usize,
     ) -> Result<Vec<RefusedRow>, BatchError> {
-        Ok(self
-            .refused_in(&self.record(account, id).await?, after, limit)
-            .await?)
+        let batch = self.record(account, id).await?;
+        // A cluster stores the refused rows of a block before its progress. So read the progress
+        // first, and leave out the rows of a block that may never be confirmed.
+        let progress = PROGRESS.row(id, ()).get(self.store()).await?;
+        let end = progress.unwrap_or_default().rows_received;
+        let mut rows = self.refused_in(&batch, after, limit).await?;
+        rows.retain(|row| row.row < end);
+        Ok(rows)
     }
 
     /// Returns the refused rows that name a person, and their rows that were left out. They have no

@@ -112,21 +112,6 @@ pub(super) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
     ]
 }
 
-/// Stores the other rows of a new batch, if a database lacks them. It writes them after the batch
-/// itself, and completes an interrupted write only as long as nobody has changed the batch. Without
-/// them, no instance would send its rows, and no new owner would find it.
-pub(super) async fn complete_new_rows(
-    store: &dyn RowStore,
-    record: &BatchRecord,
-) -> Result<(), StoreError> {
-    for row in [ACCOUNTS.row(record.id, ()), record.active_row()] {
-        if row.get(store).await?.is_none() {
-            store.write(vec![row.put(&record.account)]).await?;
-        }
-    }
-    Ok(())
-}
-
 /// Progress of the part of an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PartProgress {

@@ -10,6 +10,7 @@ mod resume;
 mod withdraw;
 mod write;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -22,7 +23,7 @@ use zajil_model::address::Address;
 use zajil_model::batch::order::Bookmark;
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::problem;
-use zajil_storage::StoreError;
+use zajil_storage::{RowKey, StoreError};
 use zajil_transport::TransportFactory;
 
 use super::copy::{self, CopiedRow};
@@ -56,6 +57,8 @@ pub(super) struct UploadCache {
     /// Recipients of an interrupted block of an audience, who have a message that is not counted.
     /// The repeated audience brings them at other row numbers, where their part would add another.
     uncounted: FxHashSet<Address>,
+    /// Refused rows that an interrupted block has stored, by their number.
+    uncounted_refusals: BTreeMap<u64, RowKey>,
     excluded: Excluded,
     index: MessageIndex,
     watch: RowWatch,

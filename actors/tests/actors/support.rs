@@ -15,6 +15,7 @@ pub(crate) mod duties;
 
 pub(crate) mod deletion;
 pub(crate) mod faulty_store;
+pub(crate) mod interrupted_rows;
 
 pub(crate) mod test_cluster;
 

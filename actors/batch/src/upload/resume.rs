@@ -1,8 +1,10 @@
 //! Reads what earlier uploads have stored, so that an upload continues without duplicates.
 
+use std::collections::BTreeMap;
+
 use zajil_model::address::Address;
 use zajil_model::id::{InstanceId, MessageId};
-use zajil_storage::StoreError;
+use zajil_storage::{RowKey, StoreError};
 
 use super::{BLOCK_ROWS, LocalUpload};
 use crate::people::TakenRows;
@@ -52,11 +54,27 @@ impl LocalUpload {
                 .add(self.batches.people(account, &counted).await?);
         }
         taken.declined = self.batches.declined_people(&self.record).await?;
+        self.cache.uncounted_refusals = self.uncounted_refusals(progress).await?;
         *self.shared.progress.lock() = progress;
         self.cache.taken = Some(taken);
         self.cache.uncounted = uncounted.iter().map(Address::duplicate_key).collect();
         self.cache.progress_row = progress_row;
         Ok(())
+    }
+
+    /// Finds the refused rows behind the stored progress. They are those of a single block.
+    async fn uncounted_refusals(
+        &self,
+        progress: Progress,
+    ) -> Result<BTreeMap<u64, RowKey>, StoreError> {
+        let partition = store::Further(self.record.refused_partition(progress.refused));
+        let scan = store::REFUSED.scan((self.record.id, partition));
+        let mut scan = scan.after(progress.rows_received.checked_sub(1));
+        let rows = scan.next(&*self.ports.rows, BLOCK_ROWS).await?;
+        let rows = rows.into_iter().flatten();
+        Ok(rows
+            .filter_map(|row| Some((row.sort()?, row.raw.key)))
+            .collect())
     }
 
     /// Adds the messages of the rows that the stored progress covers.

@@ -10,7 +10,7 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
 use crate::chunks::{chunk, groups};
-use crate::record::Progress;
+use crate::record::{Progress, RefusedRow};
 use crate::row_conversion::{ConvertedRows, RowCohorts};
 use crate::{BatchError, SHOWN_REFUSALS, part_append, store};
 
@@ -32,30 +32,18 @@ impl LocalUpload {
         } = converted;
         // The cache is invalid until the outcome of the write is known.
         let taken = self.cache.taken.take();
-        let mut cells = cells.into_writes(self.record.id);
-        cells.extend(receipt);
-        let partition = self
-            .record
-            .refused_partition(progress.refused - refused.len() as u64);
-        let mut list_rows: Vec<_> = refused
-            .iter()
-            .map(|row| {
-                store::REFUSED
-                    .row((self.record.id, store::Further(partition)), row.row)
-                    .put(row)
-            })
-            .collect();
+        let mut list_rows = self.refused_rows(&refused, &progress);
+        list_rows.extend(cells.into_writes(self.record.id));
+        list_rows.extend(receipt);
         if self.ports.shard_router.ownership().is_alone() {
-            list_rows.extend(cells);
             self.append_block(messages, &cohorts, &progress, list_rows, block)
                 .await?;
         } else {
-            // Cells and the receipt come first, so that every counted row has them.
-            if !cells.is_empty() {
-                self.ports.rows.write(cells).await?;
+            // These rows come first, so that every counted row has them.
+            if !list_rows.is_empty() {
+                self.ports.rows.write(list_rows).await?;
             }
-            self.append_parts(messages, &cohorts, &progress, list_rows)
-                .await?;
+            self.append_parts(messages, &cohorts, &progress).await?;
         }
         self.cache.taken = taken;
         *self.shared.progress.lock() = progress;
@@ -67,14 +55,28 @@ impl LocalUpload {
         Ok(())
     }
 
+    /// Returns the writes of the refused rows of a block. They also delete those that only an
+    /// interrupted attempt has refused.
+    fn refused_rows(&mut self, refused: &[RefusedRow], progress: &Progress) -> Vec<RowWrite> {
+        let earlier = progress.refused - refused.len() as u64;
+        let partition = self.record.refused_partition(earlier);
+        let row = |number| store::REFUSED.row((self.record.id, store::Further(partition)), number);
+        let puts = Vec::from_iter(refused.iter().map(|one| row(one.row).put(one)));
+        let leftovers = &mut self.cache.uncounted_refusals;
+        let repeated = leftovers.extract_if(..progress.rows_received, |_, _| true);
+        let mut writes = Vec::from_iter(repeated.map(|(_, key)| RowWrite::delete(key)));
+        // Of two writes of a row, the later one counts.
+        writes.extend(puts);
+        writes
+    }
+
     /// Stores a block in a cluster: first the messages, through the owners of their instances, then
-    /// the refused rows and the progress.
+    /// the progress.
     async fn append_parts(
         &mut self,
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
         cohorts: &RowCohorts,
         progress: &Progress,
-        refused_rows: Vec<RowWrite>,
     ) -> Result<(), BatchError> {
         let block = (
             self.record.next_number(&self.shared.progress.lock()),
@@ -88,8 +90,7 @@ impl LocalUpload {
         let row = store::PROGRESS.row(self.record.id, ());
         let progress_row = row.replace(before, progress);
         let bytes = progress_row.value.clone();
-        let rows = std::iter::once(progress_row).chain(refused_rows).collect();
-        match self.ports.rows.write(rows).await? {
+        match self.ports.rows.write(vec![progress_row]).await? {
             WriteResult::Applied => {
                 self.cache.progress_row = bytes;
                 Ok(())

@@ -8,8 +8,10 @@ use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 
-use crate::support::batches::{new_batch, rows};
+use crate::support::batches::{create_batch_on, new_batch, rows};
+use crate::support::interrupted_rows::InterruptedRows;
 use crate::support::per_second;
 use crate::support::test_cluster::TestCluster;
 
@@ -151,4 +153,46 @@ async fn changed_rows_of_a_repeated_block_get_messages() {
             .count();
         assert_eq!(count, 1, "{person}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn invalid_rows_are_listed_exactly_when_they_are_counted() {
+    let (database, store) = InterruptedRows::in_store();
+    let cluster = TestCluster::on(store, 2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(100.0)).await;
+    let (parent, part) = (cluster.other(&instance), cluster.owner(&instance));
+    let id = create_batch_on(&cluster, account, &instance, parent).await;
+    let batches = cluster.engine(parent).batches();
+    let with_invalid = |from, to, invalid: &[u64]| {
+        let mut block = rows(from, to);
+        for number in invalid {
+            block[(number - from) as usize] = Err(vec![problem::phone_twice().at("recipient")]);
+        }
+        block
+    };
+    let listed = async || {
+        let refused = batches.refused(account, id, None, 100).await.unwrap();
+        Vec::from_iter(refused.iter().map(|row| row.row))
+    };
+    database.interrupt_next_write(0);
+
+    let mut upload = batches.upload(account, id, 0).await.unwrap();
+    upload.append_rows(with_invalid(0, 10, &[9])).await.unwrap();
+    cluster.network.cut(NodeId(parent), NodeId(part));
+    let interrupted = upload.append_rows(with_invalid(10, 30, &[10, 12, 25]));
+    interrupted.await.unwrap_err();
+    drop(upload);
+    cluster.network.heal(NodeId(parent), NodeId(part));
+    assert_eq!(listed().await, [9]);
+
+    // The user has corrected two rows, and the blocks are cut in another way.
+    let mut upload = batches.upload(account, id, 10).await.unwrap();
+    let first = upload.append_rows(with_invalid(10, 20, &[12])).await;
+    assert_eq!(first.unwrap().progress.refused, 2);
+    let last = upload.append_rows(with_invalid(20, 30, &[26])).await;
+
+    assert_eq!(last.unwrap().progress.refused, 3);
+    assert_eq!(listed().await, [9, 12, 26]);
+    assert!(database.interrupted().is_none(), "a block needs no intent");
 }

@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_storage::{
-    Append, AppendCallback, Entry, MessageLog as _, RowKey, RowWrite, Store, Table,
+    Append, AppendCallback, Entry, MessageLog as _, RowKey, RowStore, RowWrite, Store, Table,
 };
 use zajil_storage_engines::MemoryStore;
 
@@ -54,6 +54,8 @@ pub(crate) enum ListFault {
 #[derive(Debug, Default)]
 pub(crate) struct FaultyStore {
     inner: Inner,
+    /// Reads and writes the rows in place of `inner`.
+    rows: Option<Arc<dyn RowStore>>,
     pub(crate) list_fault: Mutex<Option<ListFault>>,
     pub(crate) silent_since: Mutex<Option<zajil_model::time::Timestamp>>,
     /// Makes callers divide their writes as for a database.
@@ -144,6 +146,17 @@ impl FaultyStore {
             inner: Inner(store),
             ..Self::default()
         }
+    }
+
+    pub(crate) fn with_rows(store: Arc<dyn Store>, rows: Arc<dyn RowStore>) -> Self {
+        Self {
+            rows: Some(rows),
+            ..Self::over(store)
+        }
+    }
+
+    fn row_store(&self) -> &dyn RowStore {
+        self.rows.as_deref().unwrap_or(&*self.inner)
     }
 
     pub(crate) fn pause_appends(&self) {

@@ -78,7 +78,7 @@ impl RowStore for FaultyStore {
         }
         self.note_deleted(&rows);
         self.row_writes.fetch_add(1, Ordering::Relaxed);
-        let written = self.inner.write(rows).await;
+        let written = self.row_store().write(rows).await;
         let time = self.write_ms.load(Ordering::Relaxed);
         if time > 0 {
             tokio::time::sleep(Duration::from_millis(time)).await;
@@ -110,7 +110,7 @@ impl RowStore for FaultyStore {
         if time > 0 {
             tokio::time::sleep(Duration::from_millis(time)).await;
         }
-        self.inner.row(key).await
+        self.row_store().row(key).await
     }
 
     async fn rows(
@@ -128,7 +128,9 @@ impl RowStore for FaultyStore {
         if self.reads_too_many_deleted(table, partition, after) {
             return Err(unreachable_error("read past so many deleted rows"));
         }
-        let rows = self.inner.rows(table, partition, after, limit, reverse);
+        let rows = self
+            .row_store()
+            .rows(table, partition, after, limit, reverse);
         let rows = rows.await;
         let cost = 1 + rows.as_ref().map_or(0, Vec::len);
         self.read_cost.fetch_add(cost, Ordering::Relaxed);
@@ -149,7 +151,7 @@ impl RowStore for FaultyStore {
         if time > 0 {
             tokio::time::sleep(Duration::from_millis(time)).await;
         }
-        self.inner.rows_behind(starts, limit).await
+        self.row_store().rows_behind(starts, limit).await
     }
 
     async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {

@@ -58,8 +58,9 @@ impl Engine {
         }
         let woken = self.instances().wake_patiently(Some(group));
         let resumed = self.resume_stored_work(group.shards().collect());
-        let both = futures_util::future::join(woken, resumed);
-        self.duties().while_held(first, both).await;
+        let late_events = self.feed().resume_when_decided(group.shards().collect());
+        let all = futures_util::future::join3(woken, resumed, late_events);
+        self.duties().while_held(first, all).await;
     }
 
     /// Ends the actors of a group, without waiting for their work.

@@ -25,6 +25,7 @@ mod figures;
 mod filling;
 mod hand_over;
 mod held;
+mod interrupted_writes;
 mod keys;
 mod login_codes;
 mod lost;

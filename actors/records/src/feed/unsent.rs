@@ -147,6 +147,14 @@ impl Feed {
         written
     }
 
+    /// Searches shards again some time after their takeover. The former owner may have died in a
+    /// committed write, whose event appears only when another node has completed that write.
+    #[boxed]
+    pub async fn resume_when_decided(&self, shards: Vec<Shard>) {
+        tokio::time::sleep(DECIDED_AFTER).await;
+        duties::resume_all(self.clone(), shards).await;
+    }
+
     /// Appends an event in the background. It is lost if the node ends first, or if too many wait.
     pub fn write_soon(&self, account: AccountId, event: &AccountEvent) {
         self.enqueue(account, self.encode(event), None);

@@ -63,11 +63,6 @@ impl Connection {
         faults.frozen.drain(..).for_each(Waker::wake);
     }
 
-    /// Whether a request waits because of [`Self::freeze_after`].
-    pub fn is_frozen(&self) -> bool {
-        !self.faults.lock().frozen.is_empty()
-    }
-
     /// Makes the request fail that follows this many others.
     pub fn fail_after(&self, requests: usize, fault: RequestFault) {
         let mut faults = self.faults.lock();

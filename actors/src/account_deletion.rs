@@ -24,6 +24,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
 use crate::batch::Batches;
+use crate::contacts::Contacts;
 use crate::directory::accounts::{ACCOUNTS, NAMES};
 use crate::directory::{Account, Directory, DirectoryError};
 use crate::instance::Instances;
@@ -40,6 +41,7 @@ const CLOSE_WAIT: Duration = Duration::from_secs(10);
 pub struct AccountDeletion {
     pub(crate) node: Arc<NodeContext>,
     pub(crate) batches: Batches,
+    pub(crate) contacts: Contacts,
     pub(crate) directory: Directory,
     pub(crate) instances: Instances,
     pub(crate) opt_outs: OptOutList,

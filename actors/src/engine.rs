@@ -30,7 +30,6 @@ use features::Features;
 
 mod barriers;
 mod carry_over;
-mod contact_groups;
 pub mod dispatch;
 mod earlier;
 mod features;

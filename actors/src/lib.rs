@@ -21,6 +21,7 @@
 //! | crate | content |
 //! |---|---|
 //! | `instance`, `batch`, `key_quota`, `webhooks` | one kind of actor each |
+//! | `contacts` | contacts with their groups and columns, and their writer |
 //! | `limits` | the limits on sending that all numbers of an account share |
 //! | `records` | what is stored apart from messages, such as accounts and files |
 //! | `runtime` | rows, timers, supervision, and requests between nodes |
@@ -37,6 +38,7 @@ pub mod restore;
 pub mod setup;
 
 pub use zajil_actors_batch as batch;
+pub use zajil_actors_contacts as contacts;
 pub use zajil_actors_instance as instance;
 use zajil_actors_instance::devices;
 pub use zajil_actors_key_quota as key_quota;

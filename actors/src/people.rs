@@ -17,6 +17,7 @@ use std::sync::Arc;
 pub use erase::Erased;
 
 use crate::batch::Batches;
+use crate::contacts::Contacts;
 use crate::directory::Directory;
 use crate::instance::Instances;
 use crate::media::MediaLibrary;
@@ -28,6 +29,7 @@ use crate::runtime::duties::Driver;
 pub struct People {
     pub(crate) node: Arc<NodeContext>,
     pub(crate) batches: Batches,
+    pub(crate) contacts: Contacts,
     pub(crate) directory: Directory,
     pub(crate) instances: Instances,
     pub(crate) media: MediaLibrary,

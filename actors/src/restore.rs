@@ -25,7 +25,8 @@ use zajil_model::restore::RestoreHold;
 use zajil_storage::StoreError;
 
 use crate::batch::{BatchError, Batches};
-use crate::directory::{Directory, DirectoryError, stored_accounts, stored_instances};
+use crate::contacts::ContactError;
+use crate::directory::{DirectoryError, stored_accounts, stored_instances};
 use crate::instance::Instances;
 use crate::opt_outs::OptOuts;
 use crate::runtime::EngineError;
@@ -35,7 +36,7 @@ use crate::runtime::context::NodeContext;
 pub struct Restore {
     pub(crate) node: Arc<NodeContext>,
     pub(crate) batches: Batches,
-    pub(crate) directory: Directory,
+    pub(crate) contacts: crate::contacts::Contacts,
     pub(crate) instances: Instances,
     pub(crate) opt_outs: OptOuts,
 }
@@ -50,6 +51,8 @@ pub enum RestoreError {
     Refused(Problem),
     #[error(transparent)]
     Batch(#[from] BatchError),
+    #[error(transparent)]
+    Contacts(#[from] ContactError),
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     #[error(transparent)]

@@ -1,19 +1,20 @@
 //! Routes that list, create, change and delete the contacts of an account.
 
-use zajil_actors::directory::{self, ContactFilter};
+use zajil_actors::contacts::{Choice, ContactFilter};
 use zajil_contract::contacts::{
     Contact, ContactChange, ContactColumns, CreateContact, DeleteContact, GetContact, ListContacts,
     NewContact, ReplaceContact, UpdateContact,
 };
+use zajil_contract::lists::Conditions;
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::field;
-use zajil_model::column::Columns;
+use zajil_model::column::{Columns, DateOrder};
+use zajil_model::contact;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
-use zajil_model::problem::{self, Problem};
 
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context, Reply};
@@ -21,7 +22,6 @@ use crate::error::{Answer, ApiError};
 use crate::page;
 use crate::router::Router;
 
-mod block;
 mod cells;
 mod column_deletion;
 mod columns;
@@ -34,7 +34,6 @@ mod matching;
 mod members;
 mod row;
 mod scan;
-mod selection;
 
 pub(crate) fn serve(router: &mut Router) {
     router
@@ -62,7 +61,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(import::preview_contact_import);
 }
 
-pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
+pub(crate) fn show_contact(contact: contact::Contact) -> Contact {
     let owned = |(name, text): (&str, &str)| (name.to_owned(), text.to_owned());
     Contact {
         id: contact.id.get(),
@@ -77,15 +76,29 @@ pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
     }
 }
 
+fn choice<'a>(
+    search: Option<&'a str>,
+    group: Option<i64>,
+    only: Option<&'a Conditions>,
+    date_order: Option<DateOrder>,
+) -> Choice<'a> {
+    Choice {
+        search,
+        group,
+        only: only.map_or(&[], |only| &only.0),
+        date_order,
+    }
+}
+
 /// Parses the phone number. Returns `None` if it is not valid.
 fn check_new_contact(
     body: NewContact,
     columns: Columns,
     country: Option<Country>,
     report: &mut ValidationReport,
-) -> Option<directory::NewContact> {
+) -> Option<contact::NewContact> {
     let phone = field::read_phone(&body.phone_number.0, body.country.or(country));
-    Some(directory::NewContact {
+    Some(contact::NewContact {
         phone: report.check("phone_number", phone)?,
         name: body.name.map(|name| name.0),
         label: body.label.map(|label| label.0),
@@ -100,12 +113,12 @@ fn check_contact_change(
     columns: Columns,
     country: Option<Country>,
     report: &mut ValidationReport,
-) -> directory::ContactChange {
+) -> contact::ContactChange {
     let country = body.country.or(country);
     let phone = body
         .phone_number
         .and_then(|written| report.check("phone_number", field::read_phone(&written.0, country)));
-    directory::ContactChange {
+    contact::ContactChange {
         phone,
         name: body.name.map(|name| name.map(|name| name.0)),
         label: body.label.map(|label| label.map(|label| label.0)),
@@ -123,16 +136,16 @@ async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
     // One more than a page tells whether there is a next one.
     let mut request = page::request(query);
     request.limit += 1;
-    let (directory, only) = (call.directory(), call.query.only.as_ref());
+    let (contacts, only) = (call.contacts(), call.query.only.as_ref());
     columns::check_conditions(call, only).await?;
     let mut only = crate::lists::filter(only, call.query.date_order);
     let mut page = if only.is_empty() {
-        directory
-            .contacts(call.account, &filter, query.last_key, request)
+        contacts
+            .page(call.account, &filter, query.last_key, request)
             .await?
     } else {
-        directory
-            .search_contacts(call.account, &filter, &mut only, query.last_key, request)
+        contacts
+            .search(call.account, &filter, &mut only, query.last_key, request)
             .await?
     };
     only.check()?;
@@ -158,19 +171,18 @@ async fn create_contact(call: &Call<CreateContact>) -> Answer<Reply<Contact>> {
     let country = default_country(call).await?;
     let (mut body, mut report) = call.body_and_report()?;
     let columns = columns::check(body.columns.take())?;
-    columns::check_declared(call, None, &columns).await?;
     let new = check_new_contact(body, columns, country, &mut report);
     call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
     call.run_once(async {
-        let contact = call.directory().create_contact(call.account, new).await?;
+        let contact = call.contacts().create(call.account, new).await?;
         Ok(show_contact(contact))
     })
     .await
 }
 
 async fn get_contact(call: &Call<GetContact>) -> Answer<Contact> {
-    let contact = call.directory().contact(call.account, call.id).await?;
+    let contact = call.contacts().get(call.account, call.id).await?;
     Ok(show_contact(contact.ok_or(ApiError::NOT_FOUND)?))
 }
 
@@ -190,34 +202,18 @@ async fn change(
     let country = default_country(call).await?;
 
     let columns = columns::check(body.columns.take())?;
-    columns::check_declared(call, Some(id), &columns).await?;
     let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
     if let Some(group) = change.group_id {
-        let before = call.directory().contact(call.account, id).await?;
-        call.warn(before.and_then(|before| warning_of_other_groups(&before, group)));
+        let before = call.contacts().get(call.account, id).await?;
+        call.warn(before.and_then(|before| before.warning_of_other_groups(group)));
     }
-    let contact = call
-        .directory()
-        .update_contact(call.account, id, change)
-        .await?;
+    let contact = call.contacts().update(call.account, id, change).await?;
 
     Ok(show_contact(contact))
 }
 
-/// The field `group_id` is from the time when a contact had only one group.
-fn warning_of_other_groups(before: &directory::Contact, group: Option<i64>) -> Option<Problem> {
-    let others = before.groups().filter(|id| Some(*id) != group);
-    let others = Vec::from_iter(others.map(|id| id.to_string()));
-    (others.len() > 1 && group != before.group_id).then(|| match group {
-        Some(_) => problem::groups_kept(others[1..].join(", ")),
-        None => problem::groups_left(others.join(", ")),
-    })
-}
-
 async fn delete_contact(call: &Call<DeleteContact>) -> Answer<Nothing> {
-    call.directory()
-        .delete_contact(call.account, call.id)
-        .await?;
+    call.contacts().delete(call.account, call.id).await?;
     Ok(())
 }

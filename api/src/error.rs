@@ -8,6 +8,7 @@ use http::header::{CONTENT_LENGTH, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
 use zajil_actors::channel_management::ChannelError;
+use zajil_actors::contacts::ContactError;
 use zajil_actors::directory::DirectoryError;
 use zajil_actors::engine::StoreError;
 use zajil_actors::instance::CancelError;
@@ -56,6 +57,7 @@ impl Refusal for AcceptError {}
 impl Refusal for BatchError {}
 impl Refusal for CancelError {}
 impl Refusal for ChannelError {}
+impl Refusal for ContactError {}
 impl Refusal for DirectoryError {}
 impl Refusal for EngineError {}
 impl Refusal for StoreError {}

@@ -113,7 +113,7 @@ pub(crate) async fn find_address(
         None => Ok(None),
         Some(RecipientRef::Address(address)) => Ok(Some(address)),
         Some(RecipientRef::Contact(id)) => {
-            let contact = caller.directory().contact(caller.account, id).await?;
+            let contact = caller.contacts().get(caller.account, id).await?;
             if contact.is_none() {
                 report.add_error("contact_id", problem::contact_unknown());
             }

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use zajil_actors::directory::Contact;
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord};
 use zajil_actors::inbound::{self, InboundRecord};
 use zajil_contract::json::JsonValue;
@@ -15,6 +14,7 @@ use zajil_contract::validate::field;
 use zajil_contract::validate::typed::FromValue;
 use zajil_contract::words::Direction;
 use zajil_model::address::Address;
+use zajil_model::contact::Contact;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Country;

@@ -1,9 +1,9 @@
 //! Finds the name under which a person is shown.
 
-use zajil_actors::directory::Contact;
 use zajil_actors::inbound::InboundRecord;
 use zajil_model::access::Permission;
 use zajil_model::address::Address;
+use zajil_model::contact::Contact;
 
 use crate::auth::{Caller, Identity};
 use crate::error::Answer;
@@ -22,8 +22,10 @@ pub(crate) async fn contacts_of(caller: &Caller, addresses: &[Address]) -> Answe
     if matches!(&caller.identity, Identity::Key(key, _) if !key.may(Permission::ManageContacts)) {
         return Ok(Vec::new());
     }
-    let directory = caller.directory();
-    Ok(directory.contacts_of(caller.account, addresses).await?)
+    Ok(caller
+        .contacts()
+        .of_person(caller.account, addresses)
+        .await?)
 }
 
 pub(crate) fn name_among(contacts: Vec<Contact>, latest: Option<&InboundRecord>) -> Option<String> {

@@ -91,15 +91,10 @@ impl RowStore for CountingStore {
         Ok(rows)
     }
 
-    async fn rows_at(
-        &self,
-        table: Table,
-        partition: &[u8],
-        sorts: Vec<Vec<u8>>,
-    ) -> Result<Vec<Row>, StoreError> {
-        let rows = self.inner.rows_at(table, partition, sorts).await?;
-        self.count_read(rows.len());
-        Ok(rows)
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        let values = self.inner.values(keys).await?;
+        self.count_read(values.iter().flatten().count());
+        Ok(values)
     }
 
     async fn rows_behind(

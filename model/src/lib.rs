@@ -18,6 +18,7 @@ pub mod channel_template;
 pub mod channel_warning;
 pub mod clock_watch;
 pub mod column;
+pub mod contact;
 pub mod counted_reports;
 mod declare;
 pub mod download_name;

@@ -106,12 +106,7 @@ pub fn start(
         engine,
         convert_earlier_data,
     );
-    duties.every(
-        "contact_index",
-        CONVERT_INTERVAL,
-        engine,
-        index_contact_groups,
-    );
+    duties.every("contact_index", CONVERT_INTERVAL, engine, recount_contacts);
     duties.every("reply_search", SEARCHES_INTERVAL, engine, resume_searches);
     duties.every("erasure_search", ERASURES_INTERVAL, engine, resume_erasures);
     duties.every(
@@ -150,8 +145,8 @@ async fn convert_earlier_data(engine: Engine) -> Result<Round, DutyError> {
     Ok(until_complete(engine.convert_earlier_data().await?))
 }
 
-async fn index_contact_groups(engine: Engine) -> Result<Round, DutyError> {
-    Ok(until_complete(engine.index_contact_groups().await?))
+async fn recount_contacts(engine: Engine) -> Result<Round, DutyError> {
+    Ok(until_complete(engine.recount_contacts().await?))
 }
 
 /// A conversion that is not complete waits for other nodes, or for disk space.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use zajil_tasks::{boxed, try_join_all};
+use zajil_tasks::{boxed, try_join_some_at_a_time};
 
 use crate::{DiskPressure, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
@@ -46,6 +46,13 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Reads one row.
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError>;
 
+    /// Reads the values of many rows, in the order of their keys. A database reads dozens with one
+    /// request. It sees acknowledged writes, but may miss a conditional one that is in progress.
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        let read = |key| async move { Ok(self.row(key).await?.map(|row| row.value)) };
+        try_join_some_at_a_time(keys.into_iter().map(read), CONCURRENT_READS).await
+    }
+
     /// Reads at most `limit` rows of one partition in the order of their sort keys, starting after
     /// the sort key `after`. With `reverse`, reads in descending order, starting before `after`.
     async fn rows(
@@ -56,19 +63,6 @@ pub trait RowStore: Send + Sync + fmt::Debug {
         limit: usize,
         reverse: bool,
     ) -> Result<Vec<Row>, StoreError>;
-
-    /// Reads those of some rows of one partition that exist, in no order. A database needs one
-    /// request for each hundred. The table must be one that is never written with conditions.
-    async fn rows_at(
-        &self,
-        table: Table,
-        partition: &[u8],
-        sorts: Vec<Vec<u8>>,
-    ) -> Result<Vec<Row>, StoreError> {
-        let read = |sort| async move { self.row(&RowKey::new(table, partition, sort)).await };
-        let rows = try_join_all(sorts.into_iter().map(read)).await?;
-        Ok(rows.into_iter().flatten().collect())
-    }
 
     /// Reads for each key up to `limit` rows of its partition whose sort keys begin with its own.
     /// That must be empty, or shorter than theirs. A database reads many partitions with one

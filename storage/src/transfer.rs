@@ -91,6 +91,10 @@ pub const STORE: &str = "store";
 /// keep them up to date, so a cluster finds them again after an import.
 pub const FEED_SHARDS: &str = "feed_shards";
 
+/// Prefix of the partitions which say that contacts are no longer written with conditions. An
+/// import writes them so again, and must therefore not bring these marks along.
+pub const CONTACT_WRITER: &str = "appends_contacts";
+
 /// Maximum number of rows of a partition in one write.
 const ROWS: usize = 64;
 
@@ -99,7 +103,7 @@ const ROWS: usize = 64;
 const ROW_BYTES: usize = 64 << 10;
 
 /// A row on its way to another store.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExportedRow {
     table: u8,
     partition: Blob,

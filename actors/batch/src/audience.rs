@@ -272,8 +272,8 @@ impl<'a> AudienceReader<'a> {
         let members = batches
             .0
             .ports
-            .directory
-            .scan_contacts(account, group, position.and_then(ContactId::new))
+            .contacts
+            .scan(account, group, position.and_then(ContactId::new))
             .await?;
         let mut header = ContactHeader::default();
         if !self.is_exclusion {

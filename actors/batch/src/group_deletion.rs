@@ -1,4 +1,4 @@
-//! Decides whether a group of contacts may be deleted, and notes the deletion in the drafts that name
+//! Deletes a group of contacts unless a batch needs it, and notes the deletion in the drafts that name
 //! the group. Such a draft cannot start until it gets another audience or exclusion.
 
 use zajil_actors_runtime::shard_router::owner_request;
@@ -13,12 +13,36 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches};
 
 impl Batches {
-    /// Call this before a group is deleted.
+    /// Deletes the name of a group, and with `clears` also takes its members out. The name goes last,
+    /// so that an interrupted deletion can be repeated. `on_doubt` is called if the clearing fails.
     ///
     /// # Errors
-    /// `NotPossible` if a batch still needs the group.
+    /// The group has no name, or a batch still needs it.
     #[boxed]
-    pub async fn release_group(&self, account: AccountId, group: i64) -> Result<(), BatchError> {
+    pub async fn delete_group(
+        &self,
+        account: AccountId,
+        group: i64,
+        clears: bool,
+        on_doubt: &(dyn Fn() + Sync),
+    ) -> Result<(), Problem> {
+        let ports = &self.0.ports;
+        let named = ports.contacts.groups(account).await?;
+        if !named.iter().any(|own| own.id == group) {
+            return Err(problem::not_found());
+        }
+        if clears {
+            ports.rows.disk_pressure().require_none()?;
+        }
+        self.release_group(account, group).await?;
+        if clears {
+            let cleared = ports.contacts.clear_group(account, group).await;
+            cleared.inspect_err(|_| on_doubt())?;
+        }
+        Ok(ports.contacts.delete_group_name(account, group).await?)
+    }
+
+    async fn release_group(&self, account: AccountId, group: i64) -> Result<(), BatchError> {
         let mut records = self.active_records(account).await?;
         records.retain(|record| record.depends_on(group));
         if let Some(record) = records.iter().find(|record| !record.is_idle_draft()) {

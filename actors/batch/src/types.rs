@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_contacts::Contacts;
 use zajil_actors_limits::opt_outs::OptOutList;
 use zajil_actors_records::batch_parts::BatchInstances;
 use zajil_actors_records::directory::{Directory, DirectoryError};
@@ -272,6 +273,7 @@ pub struct BatchPorts {
     /// Issues the ids of batches.
     pub ids: IdGenerator,
     pub directory: Directory,
+    pub contacts: Contacts,
     pub templates: LatestTemplates,
     pub events: Arc<dyn BatchEvents>,
     pub opt_outs: OptOutList,

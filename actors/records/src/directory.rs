@@ -1,4 +1,4 @@
-//! Directory of accounts and their users, API keys, instances, contacts and templates.
+//! Directory of accounts and their users, API keys, instances and templates.
 //!
 //! The data is stored as rows. Caches of limited size hold the rows that every request needs.
 
@@ -19,7 +19,6 @@ use zajil_transport::templates::TemplateFacts;
 
 use crate::channel::Channels;
 use apps::AppCache;
-use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
 use logins::LoginLimiter;
@@ -31,7 +30,6 @@ pub mod callback_times;
 pub mod campaign_settings;
 pub mod channel_templates;
 pub mod channel_warnings;
-pub mod contacts;
 pub mod deleted_instances;
 mod instance_count;
 pub mod instances;
@@ -52,21 +50,12 @@ pub use accounts::sends_while_undecided;
 
 pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
-pub use contacts::columns::READER_SEARCH_ROWS;
-pub use contacts::groups::ContactGroup;
-pub use contacts::import::{ContactImport, ImportOptions, ImportOutcome, ImportRow};
-pub use contacts::members::ContactScan;
-pub use contacts::membership::Membership;
 pub(crate) use instances::instance_shards;
 pub use instances::{InstanceFeeds, check_instance_name, stored_instances};
 pub use records::{
-    Account, AccountDefaults, ApiKey, Contact, Page, PageRequest, Permission, Role, StoredTemplate,
-    User,
+    Account, AccountDefaults, ApiKey, Page, PageRequest, Permission, Role, StoredTemplate, User,
 };
-pub use requests::{
-    Bootstrap, ContactChange, ContactFilter, KeySecret, Login, NewContact, NewInstance, NewKey,
-    SessionUser,
-};
+pub use requests::{Bootstrap, KeySecret, Login, NewInstance, NewKey, SessionUser};
 pub use users::{UserChange, check_user};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -133,7 +122,6 @@ struct DirectoryInner {
     logins: LoginLimiter,
     keys: KeyCache,
     instances: InstanceCache,
-    contacts: ContactLocks,
     apps: AppCache,
     templates: ReadCache<(AccountId, TemplateId), Arc<StoredTemplate>>,
     defaults: ReadCache<AccountId, AccountDefaults>,
@@ -160,7 +148,6 @@ impl Directory {
             logins: LoginLimiter::new(),
             keys: KeyCache::new(&clock, &tracker),
             instances: InstanceCache::new(lifetime, &clock, &tracker),
-            contacts: ContactLocks::new(),
             apps: AppCache::new(&clock, &tracker),
             templates: ReadCache::new(
                 templates::CACHE_CAPACITY,
@@ -303,9 +290,4 @@ pub(crate) fn check_length(
         _ => return Ok(()),
     };
     Err(rule.in_field(field).into())
-}
-
-/// Limits the length of a text, in characters.
-pub(crate) fn check_at_most(field: &str, text: &str, max: usize) -> Result<(), DirectoryError> {
-    check_length(field, text, 0, max)
 }

@@ -176,15 +176,15 @@ impl ShardClocks {
         Ok(())
     }
 
-    /// Takes the tick for the id of a row, from a shard of this node.
-    async fn allocate_for_row(self: &Arc<Self>) -> Result<(Tick, Shard), StoreError> {
+    /// Takes consecutive ticks for the ids of `n` rows, from a shard of this node.
+    pub async fn allocate_for_rows(self: &Arc<Self>, n: u64) -> Result<(Tick, Shard), StoreError> {
         let mut shard = Shard::new(ROWS_SHARD).expect("the shard of rows is below 1,024");
         if self.opening == OpenMode::ByOwner {
             shard = Shard::all()
                 .find(|shard| self.epoch(*shard).is_some())
                 .ok_or(StoreError::NotOpen(shard))?;
         }
-        Ok((self.allocate(shard, 1).await?.0, shard))
+        Ok((self.allocate(shard, n).await?.0, shard))
     }
 
     /// Takes `n` consecutive ticks without waiting, and returns the first with its epoch. Returns

@@ -99,7 +99,7 @@ impl AccountDeletion {
         Ok(())
     }
 
-    async fn scan(&self, progress: &mut Progress, until: Instant) -> Result<(), StoreError> {
+    async fn scan(&self, progress: &mut Progress, until: Instant) -> Result<(), DutyError> {
         let accounts = progress.scanned_accounts();
         if accounts.is_empty() {
             return Ok(());

@@ -9,8 +9,10 @@ use zajil_storage::{Condition, DiskPressure, Row, RowWrite, StoreError, Table};
 use super::AccountDeletion;
 use super::close::FORMER_IDS;
 use super::owner::Reference;
+use crate::contacts::rows::is_of_writer;
 use crate::inbound::changes;
 use crate::rows::{entry_of, read_all};
+use crate::runtime::duties::DutyError;
 
 /// Messages in one read. Each may keep another chunk of the log in memory.
 const MESSAGES_AT_ONCE: usize = 100;
@@ -43,10 +45,11 @@ impl AccountDeletion {
         &self,
         rows: Vec<Row>,
         owners: &Owners,
-    ) -> Result<BTreeSet<AccountId>, StoreError> {
+    ) -> Result<BTreeSet<AccountId>, DutyError> {
         let references = Vec::from_iter(rows.iter().map(|row| self.reference_in(row)));
         let senders = self.senders(&references, owners).await?;
         let (mut found, mut listed, mut deletions) = (BTreeSet::new(), Vec::new(), Vec::new());
+        let mut of_contacts = BTreeMap::<_, Vec<_>>::new();
         for (row, reference) in rows.into_iter().zip(references) {
             let id = reference.and_then(|reference| match reference {
                 Reference::Id(id) => Some(id),
@@ -55,12 +58,19 @@ impl AccountDeletion {
             if let Some(account) = id.and_then(|id| owners.by_id.get(&id)) {
                 found.insert(*account);
                 listed.extend(changes::listed_by(&row.key).map(RowWrite::delete));
-                deletions.push(deletion_of(row));
+                if is_of_writer(&row.key) {
+                    of_contacts.entry(*account).or_default().push(row.key);
+                } else {
+                    deletions.push(deletion_of(row));
+                }
             }
         }
         // A change of version 0.6 names no account, so it must go before its entry in the index.
         self.write(listed).await?;
         self.write(deletions).await?;
+        for (account, keys) in of_contacts {
+            self.contacts.delete_rows(account, keys).await?;
+        }
         Ok(found)
     }
 

@@ -114,6 +114,7 @@ requests! {
     engine::shards::probe::Probe,
     engine::shards::probe::ProbeBulk,
     conversions::AddResults,
+    contacts::writer::WriteContacts,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

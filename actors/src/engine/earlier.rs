@@ -1,16 +1,37 @@
 //! Converts what earlier versions stored: the opt-outs and inbound messages of 0.1 and 0.2, the
 //! retries, follow-ups and a default of accounts up to 0.4, and the recent replies of 0.5.
 
+use zajil_model::id::Shard;
 use zajil_storage::{DiskPressure, StoreError};
 use zajil_tasks::boxed;
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
 use crate::inbound::{self, without_taps};
+use crate::runtime::duties::DutyError;
 
 mod ambiguous_words;
 
+/// The owner of this shard lets all accounts recount, one after the other, which spares the database.
+const RECOUNTER: Shard = Shard::of(0);
+
 impl Engine {
+    /// Gives contacts their one writer when the cluster is upgraded, and corrects what earlier
+    /// versions have counted. Call this again until it returns `true`.
+    #[boxed]
+    pub async fn recount_contacts(&self) -> Result<bool, DutyError> {
+        if self.contacts().are_all_recounted().await? {
+            return Ok(true);
+        }
+        if !self.ownership().owns(RECOUNTER) {
+            return Ok(false);
+        }
+        let accounts = self.directory().accounts().await?.into_iter();
+        let kept = accounts.filter(|account| account.deleted_at.is_none());
+        let ids = Vec::from_iter(kept.map(|account| account.id));
+        Ok(self.contacts().recount(&ids).await?)
+    }
+
     /// Converts the opt-outs and indexes the inbound messages that earlier versions stored. Call
     /// this again until it returns `true`. Each node does the accounts whose shard it owns.
     ///

@@ -12,6 +12,7 @@ use crate::batch::Batches;
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
 use crate::channel_templates::ChannelTemplates;
+use crate::contacts::Contacts;
 use crate::conversions::Conversions;
 use crate::daily_limit::DailyLimits;
 use crate::directory::Directory;
@@ -70,6 +71,7 @@ features! {
     callbacks: Callbacks,
     channel_management: ChannelManagement,
     channel_templates: ChannelTemplates,
+    contacts: Contacts,
     conversions: Conversions,
     daily_limits: DailyLimits,
     directory: Directory,

@@ -29,8 +29,7 @@ struct Run<'a> {
 
 impl Engine {
     /// Finishes erasures, deletes the rows of this node's shards whose lifetime has ended, and
-    /// scrubs the store. Also spreads the contacts of accounts that have grown large, and forgets
-    /// the names of columns that no contact has.
+    /// scrubs the store. Also forgets the names of columns that no contact has.
     ///
     /// # Errors
     /// The last failure, after everything else is done. The next call deletes the rest.
@@ -65,11 +64,8 @@ impl Engine {
                 work.instrument(span).await;
             }
         }
-        // Imports check this themselves. Contacts that are created one by one grow slowly enough.
         for account in run.owned_accounts() {
-            let spread = self.directory().spread_contacts(account).await;
-            run.note("spread contacts", spread);
-            let forgotten = self.directory().forget_unused_columns(account).await;
+            let forgotten = self.contacts().forget_unused_columns(account).await;
             run.note("forget unused columns", forgotten);
         }
         if run.owns(SHARED_TABLES) {

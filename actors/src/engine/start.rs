@@ -22,6 +22,7 @@ use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
 use crate::channel_templates::ChannelTemplates;
+use crate::contacts::Contacts;
 use crate::conversions::Conversions;
 use crate::devices::Devices;
 use crate::directory::{Directory, InstanceFeeds};
@@ -92,7 +93,8 @@ impl Features {
         let instances = Instances::new(context, channel_management.clone());
         instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
-        let records = (&directory, templates);
+        let contacts = Contacts::new(node.clone());
+        let records = (&directory, &contacts, templates);
         let batches = start_batches(
             &node,
             records,
@@ -179,6 +181,7 @@ impl Features {
             account_deletion: AccountDeletion {
                 node: node.clone(),
                 batches: batches.clone(),
+                contacts: contacts.clone(),
                 directory: directory.clone(),
                 instances: instances.clone(),
                 opt_outs: opt_outs.list().clone(),
@@ -195,7 +198,7 @@ impl Features {
             restore: Restore {
                 node: node.clone(),
                 batches: batches.clone(),
-                directory: directory.clone(),
+                contacts: contacts.clone(),
                 instances: instances.clone(),
                 opt_outs: opt_outs.clone(),
             },
@@ -204,6 +207,7 @@ impl Features {
             people: People {
                 erasures: Arc::new(Driver::new::<People>(&node.duties)),
                 batches: batches.clone(),
+                contacts: contacts.clone(),
                 node: node.clone(),
                 directory: directory.clone(),
                 instances: instances.clone(),
@@ -218,6 +222,7 @@ impl Features {
             callbacks,
             channel_management,
             channel_templates,
+            contacts,
             directory,
             feed,
             holders,
@@ -254,7 +259,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
 /// Also opens the batches that are running or have a start time.
 async fn start_batches(
     node: &Arc<NodeContext>,
-    (directory, templates): (&Directory, LatestTemplates),
+    (directory, contacts, templates): (&Directory, &Contacts, LatestTemplates),
     (feed, audit_log): (&Feed, &AuditLog),
     opt_outs: &OptOutList,
     (instances, media): (&Instances, &MediaLibrary),
@@ -267,6 +272,7 @@ async fn start_batches(
         clocks: node.clocks.clone(),
         ids: node.ids(),
         directory: directory.clone(),
+        contacts: contacts.clone(),
         templates,
         events: Arc::new(BatchReporter {
             feed: feed.clone(),

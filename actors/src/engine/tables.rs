@@ -22,8 +22,8 @@ pub use crate::rows::{
 use crate::rows::{TypedTable, carry};
 use crate::runtime::duties::Duty as _;
 use crate::{
-    account_deletion, audit, batch, callbacks, channel, conversions, daily_limit, devices,
-    directory, drafts, feed, holders, idempotency, identity, inbound, instance, key_quota,
+    account_deletion, audit, batch, callbacks, channel, contacts, conversions, daily_limit,
+    devices, directory, drafts, feed, holders, idempotency, identity, inbound, instance, key_quota,
     marketing_cap, media, opt_outs, people, restore, rows, runtime, webhooks,
 };
 
@@ -93,19 +93,10 @@ const GROUPS: &[(Carry, &[(Declaration, Owner)])] = &[
     (
         Carry::AsContact,
         &[
-            (
-                directory::contacts::partitions::FIRST.declaration,
-                InPartition,
-            ),
-            (
-                directory::contacts::partitions::FURTHER.declaration,
-                InPartition,
-            ),
+            (contacts::rows::FIRST.declaration, InPartition),
+            (contacts::rows::FURTHER.declaration, InPartition),
+            (contacts::rows::GROUPS.declaration, InPartition),
         ],
-    ),
-    (
-        Carry::Merged(directory::contacts::restore::merge_group_names),
-        &[(directory::contacts::groups::GROUPS.declaration, InPartition)],
     ),
     (
         Carry::No("the node derives them from the contacts"),
@@ -286,24 +277,23 @@ const SETTINGS: &[(Declaration, Owner)] = &[
 ];
 
 const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
-    (directory::contacts::COUNTS.declaration, InPartition),
-    (directory::contacts::PHONES.declaration, InPartition),
-    (directory::contacts::columns::NAMES.declaration, InPartition),
+    (contacts::earlier::GATES.declaration, Nobody),
+    (contacts::earlier::ONE_WRITER.declaration, Nobody),
+    (contacts::earlier::recount::ALL_INDEXED.declaration, Nobody),
     (
-        directory::contacts::earlier::ALL_INDEXED.declaration,
+        contacts::earlier::recount::ALL_RECOUNTED.declaration,
         Nobody,
     ),
-    (directory::contacts::earlier::PROGRESS.declaration, MARK),
-    (
-        directory::contacts::generations::STARTS.declaration,
-        InPartition,
-    ),
-    (directory::contacts::index::MEMBERS.declaration, InPartition),
-    (directory::contacts::index::SIZES.declaration, InPartition),
-    (
-        directory::contacts::partitions::SPREAD.declaration,
-        InPartition,
-    ),
+    (contacts::earlier::recount::INDEXING.declaration, MARK),
+    (contacts::earlier::recount::RECOUNT.declaration, MARK),
+    (contacts::rows::COUNTS.declaration, InPartition),
+    (contacts::rows::LEFT_OUT.declaration, InSort),
+    (contacts::rows::MEMBERS.declaration, InPartition),
+    (contacts::rows::NAMES.declaration, InPartition),
+    (contacts::rows::PHONES.declaration, InPartition),
+    (contacts::rows::SIZES.declaration, InPartition),
+    (contacts::rows::SPREAD.declaration, InPartition),
+    (contacts::rows::STARTS.declaration, InPartition),
 ];
 
 const BOOKKEEPING: &[(Declaration, Owner)] = &[

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 use zajil_model::address::Address;
 use zajil_model::clock_watch::MAX_STEP;
+use zajil_model::contact::Action;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
@@ -17,7 +18,7 @@ use zajil_tasks::boxed;
 
 use super::People;
 use super::messages::PAGE;
-use crate::directory::DirectoryError;
+use crate::contacts::ContactError;
 use crate::inbound::{self, changes};
 use crate::instance::CancelError;
 use crate::rows::{read_all, run_all};
@@ -138,14 +139,14 @@ impl People {
                 .map(Some)
         };
         let (mut is_complete, survey) =
-            tokio::join!(self.remove(account, &before, &mut erased), survey);
+            tokio::join!(self.remove(account, &before, deadline, &mut erased), survey);
         is_complete &= erased.note("search", survey.as_ref());
         if let Ok(Some(survey)) = survey {
             (erasure.at, erasure.may_move, erased.outbound) = (survey.at, false, survey.outbound);
             if erasure.at != before.at {
                 erased.barrier = Barrier::default();
                 is_complete = erased.note("search", row.set(store, erasure).await)
-                    & self.remove(account, erasure, &mut erased).await;
+                    & self.remove(account, erasure, deadline, &mut erased).await;
             }
             let cancelled = self
                 .cancel(account, survey.waiting, deadline, &mut erased.cancelled)
@@ -173,7 +174,13 @@ impl People {
     }
 
     /// Puts the erasure in force, and deletes the person's rows. Returns whether all has succeeded.
-    async fn remove(&self, account: AccountId, erasure: &Erasure, erased: &mut Erased) -> bool {
+    async fn remove(
+        &self,
+        account: AccountId,
+        erasure: &Erasure,
+        deadline: Option<Instant>,
+        erased: &mut Erased,
+    ) -> bool {
         let request = |address: &Address| OptOutRequest {
             recipient: address.clone(),
             wish: Wish::Erase,
@@ -194,9 +201,8 @@ impl People {
             .delete_inbound(account, erasure, &mut erased.inbound)
             .await;
         let callbacks = self.delete_changes(account, erasure).await;
-        let contacts = self
-            .delete_contacts(account, erasure, &mut erased.contacts)
-            .await;
+        let contacts = self.delete_contacts(account, erasure, &mut erased.contacts);
+        let contacts = within(deadline, contacts).await;
         erased.note("outbound", entered)
             & erased.note("inbound", inbound)
             & erased.note("callbacks", callbacks)
@@ -270,17 +276,16 @@ impl People {
         account: AccountId,
         erasure: &Erasure,
         count: &mut usize,
-    ) -> Result<(), DirectoryError> {
-        let mut contacts = self
-            .directory
-            .contacts_of(account, &erasure.addresses)
-            .await?;
+    ) -> Result<(), ContactError> {
+        let mut contacts = self.contacts.of_person(account, &erasure.addresses).await?;
         contacts.retain(|contact| erasure.covers(contact.created_at));
-        for contact in &contacts {
-            match self.directory.delete_contact(account, contact.id).await {
-                Ok(()) | Err(DirectoryError::NotFound(_)) => *count += 1,
-                Err(error) => return Err(error),
-            }
+        let ids = Vec::from_iter(contacts.iter().map(|contact| contact.id));
+        // One at a time, which a full disk still allows.
+        for id in ids {
+            self.contacts
+                .change_each(account, Action::Delete, vec![id])
+                .await?;
+            *count += 1;
         }
         Ok(())
     }

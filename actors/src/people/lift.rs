@@ -5,7 +5,7 @@ use zajil_model::id::AccountId;
 use zajil_tasks::boxed;
 
 use super::People;
-use crate::directory::DirectoryError;
+use crate::contacts::ContactError;
 
 impl People {
     /// Clears the stored answers that stop messages, if the account has opted the person out. Call
@@ -15,7 +15,7 @@ impl People {
         &self,
         account: AccountId,
         address: &Address,
-    ) -> Result<(), DirectoryError> {
+    ) -> Result<(), ContactError> {
         let (consent, _) = self.opt_outs.list().read(account, address).await?;
         if consent.account.scope().is_none() {
             return Ok(());
@@ -25,6 +25,6 @@ impl People {
             .identity
             .addresses_of(account, address)
             .await?;
-        self.directory.lift_answers(account, &person).await
+        self.contacts.lift_answers(account, &person).await
     }
 }

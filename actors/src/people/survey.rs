@@ -93,7 +93,7 @@ impl People {
     ) -> Result<Vec<Timestamp>, Problem> {
         let (store, person) = (&*self.node.store, &erasure.addresses);
         let replies = inbound::of_person(store, (account, None), person, None, PAGE).await?;
-        let contacts = self.directory.contacts_of(account, person).await?;
+        let contacts = self.contacts.of_person(account, person).await?;
         let refused = self.batches.refused_since(account, person, since).await?;
         let times = replies.iter().map(|record| record.received_at);
         let times = times.chain(contacts.iter().map(|contact| contact.created_at));

@@ -15,8 +15,8 @@ use zajil_storage::{
 
 use super::{Restore, RestoreError};
 use crate::batch::restore::{MARKED, mark_unconfirmed};
-use crate::directory::contacts::partitions::FIRST;
-use crate::directory::contacts::restore::contact_of;
+use crate::contacts::restore::contact_of;
+use crate::contacts::rows::FIRST;
 use crate::instance::restore_hold::REPORTS;
 use crate::rows::{
     Carry, Declaration, Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow,

@@ -33,13 +33,9 @@ impl Campaign {
         let (sender, checker) = (cluster.owner(&instance), cluster.other(&instance));
         let id = create_batch_on(&cluster, account, &instance, checker).await;
         let engine = cluster.engine(checker);
-        let (members, audience) = club(engine.directory(), account, 10).await;
+        let (members, audience) = club(engine.contacts(), account, 10).await;
         copy_audience(engine.batches(), account, id, &audience).await;
-        engine
-            .directory()
-            .delete_contact(account, members[9])
-            .await
-            .unwrap();
+        engine.contacts().delete(account, members[9]).await.unwrap();
         cluster.set_fault::<SkipRows>(sender, fault);
         let started = engine.batches().command(account, id, BatchCommand::Start);
         started.await.unwrap();

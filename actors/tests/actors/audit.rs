@@ -7,9 +7,9 @@ use crate::support::faulty_store::FaultyStore;
 use crate::support::people::{person, report, written};
 use crate::support::{World, per_second, phone, text};
 use zajil_actors::audit::{AuditFilter, AuditLine};
-use zajil_actors::directory::NewContact;
 use zajil_actors::people::Erased;
 use zajil_model::column::Columns;
+use zajil_model::contact::NewContact;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, Table};
 
@@ -173,8 +173,8 @@ async fn retention_deletes_links_only_for_an_unfinished_erasure() {
     };
     world
         .engine
-        .directory()
-        .create_contact(world.account, contact)
+        .contacts()
+        .create(world.account, contact)
         .await
         .unwrap();
     reply(&world, "Hi").await;

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use zajil_actors::batch::{RowSource, UploadRow};
-use zajil_actors::directory::NewContact;
 use zajil_actors::idempotency::{IdempotencyStatus, Scope};
 use zajil_model::column::Columns;
+use zajil_model::contact::NewContact;
 use zajil_model::erasure::GONE_AFTER_RETENTION;
 use zajil_model::lifecycle::Status;
 use zajil_storage::Store;
@@ -60,8 +60,8 @@ impl World {
             group_id: None,
         };
         self.engine
-            .directory()
-            .create_contact(self.account, contact)
+            .contacts()
+            .create(self.account, contact)
             .await
             .unwrap();
         let scope = Scope {
@@ -321,11 +321,7 @@ async fn contact_and_refused_row_that_are_dated_ahead_are_erased() {
         columns: Columns::default(),
         group_id: None,
     };
-    engine
-        .directory()
-        .create_contact(account, contact)
-        .await
-        .unwrap();
+    engine.contacts().create(account, contact).await.unwrap();
     clock.set_ahead_by(0);
     let refused = async || {
         engine

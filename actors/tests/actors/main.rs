@@ -12,6 +12,7 @@ mod channel_templates;
 mod checkpoints;
 mod claims;
 mod cluster;
+mod contacts;
 mod database_cost;
 mod day_cap;
 mod delivery;

@@ -13,5 +13,5 @@ mod keys;
 mod logins;
 mod ownership;
 mod quotas;
-mod support;
+pub(crate) mod support;
 mod uploads;

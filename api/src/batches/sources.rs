@@ -102,10 +102,10 @@ impl SourceLookup<'_> {
     /// A group that has a name may be empty. Any other empty one is probably a wrong id.
     async fn check_group(&mut self, id: i64, field: &str) -> Answer<()> {
         require_contacts(self.caller)?;
-        let (directory, account) = (self.caller.directory(), self.caller.account);
-        let mut members = directory.group_members(account, id).await?;
+        let (contacts, account) = (self.caller.contacts(), self.caller.account);
+        let mut members = contacts.group_members(account, id).await?;
         if members.next_page(1).await?.is_empty() {
-            let named = directory.contact_groups(account).await?;
+            let named = contacts.groups(account).await?;
             if !named.iter().any(|group| group.id == id) {
                 return Err(self.wrong(field, problem::group_without_contacts()));
             }
@@ -124,8 +124,8 @@ impl SourceLookup<'_> {
         if !groups.is_empty() {
             return wrong(problem::all_contacts_with_groups());
         }
-        let (directory, account) = (self.caller.directory(), self.caller.account);
-        let mut contacts = directory.scan_contacts(account, None, None).await?;
+        let (contacts, account) = (self.caller.contacts(), self.caller.account);
+        let mut contacts = contacts.scan(account, None, None).await?;
         if contacts.next_page(1).await?.is_empty() {
             return wrong(problem::no_contacts());
         }

@@ -1,10 +1,10 @@
 //! Route that deletes a column from all contacts.
 //!
 //! The cells are removed in the [steps](super::matching) of a change to many contacts. Further steps
-//! then drive the directory's search for unused names. The name is not simply removed, because an
+//! then drive the engine's search for unused names. The name is not simply removed, because an
 //! import may have given the column to a contact that the deletion had already passed.
 
-use zajil_actors::directory::READER_SEARCH_ROWS;
+use zajil_actors::contacts::{MatchAction, READER_SEARCH_ROWS};
 use zajil_contract::contacts::{
     ColumnDeletion, ContactProgress, DeleteContactColumn, MatchingContacts,
 };
@@ -13,14 +13,14 @@ use zajil_model::column::{are_same, is_among};
 use zajil_model::problem;
 
 use super::columns::{self, STANDARD};
-use super::matching::{self, Action};
+use super::matching;
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
 
 /// Begins the cursors of the search. The other cursors begin with a digit.
 const SEARCH: &str = "names-";
 
-/// The counts that the steps of the search report. The directory stores the search's position.
+/// The counts that the steps of the search report. The engine stores the search's position.
 struct SearchCursor {
     matched: u64,
     changed: u64,
@@ -43,10 +43,6 @@ async fn step(call: &Context, body: ColumnDeletion) -> Answer<ContactProgress> {
     if is_among(column, &STANDARD) {
         return Err(problem::contact_column_built_in(column).at("column").into());
     }
-    // A node of 0.6 would not obey the stop marks that the contacts keep of a deleted column.
-    if !call.is_upgraded().await {
-        return Err(problem::column_deletion_awaits_upgrade().into());
-    }
     // The name can vanish before the last step, so only the first step looks for it.
     if body.cursor.is_none() {
         check_exists(call, column).await?;
@@ -57,9 +53,9 @@ async fn step(call: &Context, body: ColumnDeletion) -> Answer<ContactProgress> {
     }
     let is_dry_run = body.dry_run == Some(true);
     let action = if is_dry_run {
-        Action::CountColumn(column)
+        MatchAction::CountColumn(column)
     } else {
-        Action::DeleteColumn(column)
+        MatchAction::DeleteColumn(column)
     };
     let contacts = MatchingContacts {
         all: Some(true),
@@ -99,15 +95,19 @@ impl SearchCursor {
         })
     }
 
-    /// Each reading of the names continues the search. This gives up after one pass over the
-    /// contacts, because the name stays for as long as somebody writes the column.
+    /// Gives up after one pass over the contacts, because the name stays for as long as somebody
+    /// writes the column.
     async fn search(self, call: &Context, column: &str) -> Answer<ContactProgress> {
         let Self {
             matched, changed, ..
         } = self;
+        let contacts = call.contacts();
+        contacts
+            .search_holders(call.account, READER_SEARCH_ROWS)
+            .await?;
         let names = columns::names(call).await?;
         let is_listed = names.iter().any(|name| are_same(name, column));
-        let total = call.directory().contact_count(call.account).await?;
+        let total = contacts.count(call.account).await?;
         let searched = self.searched + READER_SEARCH_ROWS;
         let continues = is_listed && searched <= total;
         call.warn((is_listed && !continues).then(|| problem::contact_column_remains(column)));

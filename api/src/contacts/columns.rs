@@ -5,7 +5,6 @@ use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactCo
 use zajil_contract::lists::Conditions;
 use zajil_lists::quoted;
 use zajil_model::column::{Columns, are_same, is_among, is_consent};
-use zajil_model::id::ContactId;
 use zajil_model::problem::{self, Problem};
 
 use crate::call::{Call, Context};
@@ -32,7 +31,7 @@ pub(super) async fn list_contact_columns(
 }
 
 pub(super) async fn names(call: &Context) -> Answer<Vec<String>> {
-    let others = call.directory().contact_columns(call.account).await?;
+    let others = call.contacts().columns(call.account).await?;
     Ok(STANDARD
         .map(str::to_owned)
         .into_iter()
@@ -73,39 +72,11 @@ pub(super) fn check_name(name: &str) -> Result<(), Problem> {
     }
 }
 
-/// Checks the field `columns` of a request. The directory checks the limits.
+/// Checks the field `columns` of a request. The engine checks the limits.
 pub(super) fn check(given: Option<ContactColumns>) -> Answer<Columns> {
     let given = given.unwrap_or_default().0;
     for (name, _) in given.iter().filter(|(_, text)| !text.is_empty()) {
         check_name(name).map_err(|error| ApiError::field("columns", error))?;
     }
     Ok(given.into_iter().collect())
-}
-
-/// Refuses a new text in a column that an import has declared to be one of consent, because only an
-/// import would obey it. `contact` is `None` for a new one.
-pub(super) async fn check_declared(
-    call: &Context,
-    contact: Option<ContactId>,
-    change: &Columns,
-) -> Answer<()> {
-    if change.is_empty() {
-        return Ok(());
-    }
-    let (directory, account) = (call.directory(), call.account);
-    let asked = directory.asked_columns(account).await?;
-    for (name, text) in change.iter() {
-        if text.is_empty() || asked.declared_yes(name).is_empty() {
-            continue;
-        }
-        let stored = match contact {
-            Some(id) => directory.contact(account, id).await?,
-            None => None,
-        };
-        if stored.is_none_or(|stored| stored.cell(name) != text) {
-            let error = problem::contact_column_is_consent(name);
-            return Err(ApiError::field("columns", error));
-        }
-    }
-    Ok(())
 }

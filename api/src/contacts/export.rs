@@ -1,19 +1,19 @@
 //! Route that downloads contacts as CSV, in the columns that an import reads.
 
 use futures_util::stream;
-use zajil_actors::directory::{Contact, ContactGroup};
+use zajil_actors::contacts::Selection;
 use zajil_contract::batches::ForExcel;
 use zajil_contract::contacts::ExportContacts;
 use zajil_contract::route::File;
 use zajil_model::column::are_same;
 use zajil_model::column::consent::ANSWERS_COLUMN;
+use zajil_model::contact::{Contact, ContactGroup};
 use zajil_model::download_name::download_name;
 use zajil_model::id::ContactId;
 
-use super::selection::Selection;
-use super::{columns, group_column};
+use super::{choice, columns, group_column};
 use crate::call::{Call, Reply};
-use crate::error::Answer;
+use crate::error::{Answer, ApiError};
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
 
@@ -33,15 +33,16 @@ struct Export {
 pub(super) async fn export_contacts(call: &Call<ExportContacts>) -> Answer<Reply<File>> {
     let query = &call.query;
     let (search, only) = (query.search.as_deref(), query.only.as_ref());
-    let mut selection = Selection::new(call, search, query.group_id, only, query.date_order);
+    let choice = choice(search, query.group_id, only, query.date_order);
+    let mut selection = call.contacts().select(call.account, choice);
     columns::check_conditions(call, only).await?;
     selection.check_dates().await?;
-    let names = call.directory().contact_column_names(call.account).await?;
+    let names = call.contacts().column_names(call.account).await?;
     let export = Export {
         selection,
         has_answers: names.has_answers,
         columns: names.into_names(),
-        groups: call.directory().contact_groups(call.account).await?,
+        groups: call.contacts().groups(call.account).await?,
         before: None,
         csv: CsvText::new(Some(ForExcel::Commas), None),
     };
@@ -78,7 +79,8 @@ impl Export {
             )?;
         }
         let read = self.selection.take(self.before).await;
-        let (contacts, next) = read.map_err(|error| broken(error.body(None).message))?;
+        let (contacts, next) =
+            read.map_err(|error| broken(ApiError::from(error).body(None).message))?;
         self.before = next;
         for contact in contacts {
             self.write(&contact)?;

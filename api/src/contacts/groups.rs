@@ -1,12 +1,11 @@
 //! Routes that list and name the groups of contacts.
 
-use zajil_actors::directory;
 use zajil_contract::contacts::{
     ContactGroup, ContactGroupName, CreateContactGroup, DeleteContactGroup, ListContactGroups,
     NameContactGroup,
 };
 use zajil_contract::route::Nothing;
-use zajil_model::problem;
+use zajil_model::{contact, problem};
 
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
@@ -15,10 +14,10 @@ use crate::error::{Answer, ApiError};
 pub(super) async fn list_contact_groups(
     call: &Call<ListContactGroups>,
 ) -> Answer<Vec<ContactGroup>> {
-    let groups = call.directory().contact_groups(call.account).await?;
+    let groups = call.contacts().groups(call.account).await?;
     let ids = groups.iter().map(|group| group.id).collect();
-    let sizes = call.directory().group_sizes(call.account, ids).await?;
-    let show = |group: directory::ContactGroup| {
+    let sizes = call.contacts().group_sizes(call.account, ids).await?;
+    let show = |group: contact::ContactGroup| {
         let size = sizes.get(&group.id).copied();
         show_contact_group(group, size)
     };
@@ -30,10 +29,7 @@ pub(super) async fn create_contact_group(
 ) -> Answer<Reply<ContactGroup>> {
     let name = check_name(&call.body()?)?;
     call.run_once(async {
-        let group = call
-            .directory()
-            .name_contact_group(call.account, None, name)
-            .await?;
+        let group = call.contacts().name_group(call.account, None, name).await?;
         call.changed(group.id, None);
         Ok(show_contact_group(group, Some(0)))
     })
@@ -43,34 +39,23 @@ pub(super) async fn create_contact_group(
 pub(super) async fn name_contact_group(call: &Call<NameContactGroup>) -> Answer<ContactGroup> {
     let name = check_name(&call.body()?)?;
     let group = call
-        .directory()
-        .name_contact_group(call.account, Some(call.id), name)
+        .contacts()
+        .name_group(call.account, Some(call.id), name)
         .await?;
     call.changed(call.id, None);
     Ok(show_contact_group(group, group_size(call, call.id).await?))
 }
 
-/// The name goes last, so that an interrupted deletion can be repeated.
 pub(super) async fn delete_contact_group(call: &Call<DeleteContactGroup>) -> Answer<Nothing> {
-    let (directory, account, id) = (call.directory(), call.account, call.id);
-    let named = directory.contact_groups(account).await?;
-    if !named.iter().any(|group| group.id == id) {
-        return Err(directory::DirectoryError::NotFound("group").into());
-    }
-    let clears = call.query.clear == Some(true);
-    if clears {
-        call.rows().disk_pressure().require_none()?;
-    }
-    call.batches().release_group(account, id).await?;
-    if clears {
-        let cleared = directory.clear_group(account, id).await;
-        cleared.inspect_err(|_| call.may_have_changed())?;
-    }
-    Ok(directory.delete_group_name(account, id).await?)
+    let (clears, on_doubt) = (call.query.clear == Some(true), || call.may_have_changed());
+    let deleted = call
+        .batches()
+        .delete_group(call.account, call.id, clears, &on_doubt);
+    Ok(deleted.await?)
 }
 
 pub(super) async fn group_size(caller: &Caller, group: i64) -> Answer<Option<u64>> {
-    let sizes = caller.directory().group_sizes(caller.account, vec![group]);
+    let sizes = caller.contacts().group_sizes(caller.account, vec![group]);
     Ok(sizes.await?.remove(&group))
 }
 
@@ -84,7 +69,7 @@ fn check_name(body: &ContactGroupName) -> Answer<String> {
 }
 
 fn show_contact_group(
-    directory::ContactGroup { id, name }: directory::ContactGroup,
+    contact::ContactGroup { id, name }: contact::ContactGroup,
     size: Option<u64>,
 ) -> ContactGroup {
     ContactGroup { id, name, size }

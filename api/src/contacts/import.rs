@@ -1,22 +1,24 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
-use zajil_actors::directory::ImportOptions;
-use zajil_contract::contacts::{ImportContacts, PreviewContactImport, SkippedColumns};
+use zajil_actors::contacts::{ImportEffect, ListRow, Mode, RowContent};
+use zajil_contract::contacts::{
+    ImportContacts, ImportedContacts, PreviewContactImport, SkippedColumns,
+};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListOptions, Row};
 use zajil_model::column::consent::{AskedColumns, ImportTag, Meaning};
 use zajil_model::column::{DateOrder, are_same};
+use zajil_model::contact::import::{ImportCounts, ImportOptions};
 use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 
-use super::block::{BlockWriter, Content, ReadRow};
 use super::cells::CellReview;
 use super::layout::Layout;
 use super::row::ContactReader;
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context};
 use crate::error::Answer;
-use crate::lists::import::{Import, Mode};
+use crate::lists::import::Import;
 use crate::lists::source::ListSource;
 use crate::lists::{filter, list_options, show_answer_columns};
 
@@ -81,10 +83,10 @@ async fn run(
     mode: Mode,
     import_id: Option<&str>,
 ) -> Answer<Imported> {
-    let (directory, account) = (call.directory(), call.account);
+    let (contacts, account) = (call.contacts(), call.account);
     let country = request.country.or(default_country(call).await?);
     let mut decided = AskedColumns::decided(&request.consent.0, &request.only.0)?;
-    let mut asked = directory.asked_columns(account).await?;
+    let mut asked = contacts.asked_columns(account).await?;
     asked.include(&decided);
     let reading = ListOptions {
         clarifies_values: true,
@@ -100,38 +102,39 @@ async fn run(
         faulty: Vec::new(),
     };
     let options = ImportOptions {
+        import: tag,
         updates_names: request.update_names == Some(true),
     };
-    let mut writer = BlockWriter::new(call, mode, options, request.group).await;
+    let report = |effect| match effect {
+        ImportEffect::Changed { added } => call.changed(format!("{added} contacts"), None),
+        ImportEffect::Unknown => call.may_have_changed(),
+    };
+    let rows = contacts.import_rows(account, options, mode);
+    let mut writer = rows.of_list(call.opt_outs(), request.group, &report);
     while let Some(block) = list.next_block().await? {
-        let read = |row| read_row(row, &mut import, &mut reader, writer.keeps_refusals);
+        let read = |row| read_row(row, &mut import, &mut reader);
         let rows = Vec::from_iter(block.into_iter().filter_map(read));
         import.reader.check_only()?;
         reader.layout.check_skipped()?;
         if reader.layout.has_rows {
             check_declared(&request.consent, &import.columns)?;
         }
-        Box::pin(writer.write(rows)).await?;
+        writer.import(rows).await?;
     }
     // The sender gets the warnings only now, so an interrupted import has asked nothing.
     if matches!(mode, Mode::Store) && reader.layout.has_rows {
         for column in import.reader.tally.survey.filled_columns() {
             decided.note(column, Meaning::Undecided);
         }
-        directory.note_asked_columns(account, &decided).await?;
+        contacts.note_asked_columns(account, decided).await?;
     }
-    let changes = writer.contacts.changes();
-    let changed = changes
-        .columns()
-        .filter(|column| column.emptied + column.replaced > 0);
-    let renamed = (writer.counts.renamed > 0).then_some("name");
-    let changed = Vec::from_iter(changed.map(|column| column.name.as_str()).chain(renamed));
+    let changed = writer.counts.overwritten_columns();
     call.warn(
         call.batches()
             .warn_of_changed_columns(account, &changed)
             .await?,
     );
-    finish(call, mode, import, reader, writer, &list)
+    finish(call, mode, import, reader, writer.counts, &list)
 }
 
 /// Fails if `consent` names a column that the list lacks. With a misspelt name, the import would
@@ -145,18 +148,10 @@ fn check_declared(consent: &Conditions, columns: &[String]) -> Result<(), Proble
 }
 
 /// Returns `None` for a row that is not taken and refuses nothing.
-fn read_row(
-    row: Row,
-    import: &mut Import,
-    reader: &mut ContactReader,
-    keeps_refusals: bool,
-) -> Option<ReadRow> {
+fn read_row(row: Row, import: &mut Import, reader: &mut ContactReader) -> Option<ListRow> {
     reader.prepare(&row);
-    let taken = import.read(row, |row, answers| {
-        if !keeps_refusals && answers.is_some_and(|said| said.obstacle().is_some()) {
-            return Err(vec![problem::answers_await_upgrade().at("row")]);
-        }
-        let content = Content::Taken(reader.read(&row)?, reader.group_names(&row)?);
+    let taken = import.read(row, |row| {
+        let content = RowContent::Taken(reader.read(&row)?, reader.group_names(&row)?);
         Ok((content, reader.skipped_texts(&row)))
     });
     let (person, mut answers) = import.take_answers()?;
@@ -171,9 +166,9 @@ fn read_row(
         if answers.is_empty() && cells.is_empty() {
             return None;
         }
-        Content::NotTaken(cells)
+        RowContent::NotTaken(cells)
     };
-    Some(ReadRow {
+    Some(ListRow {
         person,
         answers,
         content,
@@ -185,20 +180,36 @@ fn finish(
     mode: Mode,
     mut import: Import,
     reader: ContactReader,
-    writer: BlockWriter<'_>,
+    counted: ImportCounts,
     list: &ListSource<'_>,
 ) -> Answer<Imported> {
-    let (mut counts, changes) = (writer.counts, writer.contacts.changes());
-    (counts.columns, counts.faulty_columns) = (reader.layout.kept, reader.faulty);
-    counts.dropped_columns = writer.contacts.dropped_columns().to_vec();
-    counts.changed_columns = changes.columns().map(Into::into).collect();
+    let changes = &counted.changes;
+    let mut counts = ImportedContacts {
+        joined: counted.joined,
+        not_joined: counted.not_joined,
+        other_group: counted.other_group,
+        renamed: counted.renamed,
+        not_renamed: counted.not_renamed,
+        declined: counted.declined,
+        declined_other_channel: counted.declined_other_channel,
+        unclear: counted.unclear,
+        still_declined: counted.still_declined,
+        kept_marks: counted.kept_marks,
+        agreed_again: counted.agreed_again,
+        columns: reader.layout.kept,
+        updated: counted.updated,
+        over_limit: counted.over_limit,
+        dropped_columns: counted.dropped_columns,
+        faulty_columns: reader.faulty,
+        changed_columns: changes.columns().map(Into::into).collect(),
+        first_differing: changes.first_differing.map(|phone| phone.to_string()),
+        answer_columns: show_answer_columns(&import.reader),
+    };
     let place = |name: &str| counts.columns.iter().position(|kept| are_same(kept, name));
     counts
         .changed_columns
         .sort_by_cached_key(|changed| place(&changed.column));
-    counts.first_differing = changes.first_differing.map(|phone| phone.to_string());
-    counts.answer_columns = show_answer_columns(&import.reader);
-    (import.result.added, import.result.existing) = (writer.added, writer.existing);
+    (import.result.added, import.result.existing) = (counted.added, counted.existing);
     import.result.ignored_columns = reader.layout.ignored;
     let (mut imported, warnings) = import.finish(list)?;
     call.warn(warnings);

@@ -1,10 +1,10 @@
 //! Routes that add contacts to a group, and remove them.
 
-use zajil_actors::directory::Membership;
 use zajil_contract::contacts::{
     AddToContactGroup, ClearContactGroup, ContactSelection, MembersChanged, RemoveFromContactGroup,
 };
 use zajil_contract::validate::{ValidationReport, field};
+use zajil_model::contact::Membership;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Phone;
 use zajil_model::problem;
@@ -26,7 +26,7 @@ pub(super) async fn remove_from_contact_group(
 
 pub(super) async fn clear_contact_group(call: &Call<ClearContactGroup>) -> Answer<MembersChanged> {
     let changed = call
-        .directory()
+        .contacts()
         .clear_group(call.account, call.id)
         .await
         .inspect_err(|_| call.may_have_changed())?;
@@ -39,21 +39,10 @@ async fn change(
     body: (ContactSelection, ValidationReport),
     membership: Membership,
 ) -> Answer<MembersChanged> {
-    let (directory, account) = (call.directory(), call.account);
     let (ids, phones) = check_selection(call, body).await?;
-    let mut given: Vec<_> = ids.iter().map(ToString::to_string).collect();
-    given.extend(phones.iter().map(ToString::to_string));
-    let mut contacts = directory.contacts_by_id(account, &ids).await?;
-    contacts.extend(directory.contacts_by_phone(account, phones).await?);
-    let (mut found, mut not_found) = (Vec::new(), Vec::new());
-    for (contact, given) in contacts.into_iter().zip(given) {
-        match contact {
-            Some(contact) => found.push(contact.id),
-            None => not_found.push(given),
-        }
-    }
-    let changed = directory
-        .change_members(account, group, found, membership)
+    let (changed, not_found) = call
+        .contacts()
+        .change_members(call.account, (membership, group), &ids, phones)
         .await
         .inspect_err(|_| call.may_have_changed())?;
     show_change(call, group, changed, not_found).await

@@ -2,21 +2,21 @@
 
 use std::iter::once;
 
-use zajil_actors::directory::Contact;
 use zajil_contract::contacts::{ContactScan, ScanContacts};
 use zajil_contract::lists::{ColumnSummary, ValueCount};
 use zajil_model::column::ValueCounts;
+use zajil_model::contact::Contact;
 use zajil_model::id::ContactId;
 
-use super::selection::Selection;
-use super::{columns, show_contact};
+use super::{choice, columns, show_contact};
 use crate::call::Call;
 use crate::error::Answer;
 
 pub(super) async fn scan_contacts(call: &Call<ScanContacts>) -> Answer<ContactScan> {
     let query = &call.query;
     let (search, only) = (query.search.as_deref(), query.only.as_ref());
-    let mut selection = Selection::new(call, search, query.group_id, only, query.date_order);
+    let choice = choice(search, query.group_id, only, query.date_order);
+    let mut selection = call.contacts().select(call.account, choice);
     columns::check_conditions(call, only).await?;
     let column = match query.column.as_deref() {
         Some(wanted) => Some(columns::find(

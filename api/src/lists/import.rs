@@ -4,6 +4,7 @@
 use zajil_actors::batch::reading::{ImportedConsent, RowReader, list_problem};
 use zajil_actors::batch::reading::{cells, note_name};
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
+pub(crate) use zajil_actors::contacts::Mode;
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::address::Address;
@@ -19,13 +20,6 @@ use crate::error::ApiError;
 
 /// Number of refused rows that a response shows.
 const SHOWN_REFUSALS: usize = 100;
-
-/// A preview has its own route and is no parameter, which an older node would ignore.
-#[derive(Clone, Copy)]
-pub(crate) enum Mode {
-    Store,
-    Preview,
-}
 
 pub(crate) struct Import {
     pub(crate) result: Imported,
@@ -69,12 +63,11 @@ impl Import {
         self.reader.imported.as_mut()?.last_row.take()
     }
 
-    /// Counts a row, and returns what `convert` makes of it unless it is refused or left out. In an
-    /// import of contacts, `convert` also gets the answers of the row.
+    /// Counts a row, and returns what `convert` makes of it unless it is refused or left out.
     pub(crate) fn read<T>(
         &mut self,
         row: Row,
-        convert: impl FnOnce(NewRow, Option<&Answers>) -> Result<T, RowErrors>,
+        convert: impl FnOnce(NewRow) -> Result<T, RowErrors>,
     ) -> Option<T> {
         for (at, (name, _)) in row.content.iter().flat_map(cells).enumerate() {
             // Nearly all rows have the columns of the first, which saves the search.
@@ -85,9 +78,7 @@ impl Import {
         let (number, read) = (row.number, self.reader.read(row));
         self.result.rows += 1;
         self.left_out_cells.clear();
-        let last_row = self.reader.imported.iter().flat_map(|own| &own.last_row);
-        let answers = last_row.map(|(_, answers)| answers).next();
-        let errors = match read.row.and_then(|row| convert(row, answers)) {
+        let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),
             Err(_) if read.source.is_left_out => {
                 self.left_out_cells = read.source.cells;

@@ -10,7 +10,6 @@ use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_lists::ListOptions;
 use zajil_model::column::Filter;
 use zajil_model::column::are_same;
-use zajil_model::column::consent::Answers;
 use zajil_model::phone::Country;
 use zajil_model::suppression::{Consent, OptOutRequest, OptOutScope};
 
@@ -96,7 +95,7 @@ async fn run(
     let mut is_export = false;
     while let Some(block) = list.next_block().await? {
         for row in block {
-            let read = |row: NewRow, _: Option<&Answers>| {
+            let read = |row: NewRow| {
                 let exported = ExportedRow::read(&row)?;
                 let recipient =
                     storable(row.recipient).map_err(|rule| vec![rule.in_field("recipient")])?;

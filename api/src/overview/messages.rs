@@ -113,7 +113,7 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
     );
     let mut contacts = Vec::new();
     if batch.is_some() {
-        contacts = directory.contacts_of(account, &recipients).await?;
+        contacts = call.contacts().of_person(account, &recipients).await?;
     }
     let prices = prices_for(call, &messages).await;
     let codes = LoginCodes::of(call);

@@ -125,8 +125,8 @@ impl Export {
             );
         }
         let contacts = engine
-            .directory()
-            .contacts_of(self.account, &self.addresses)
+            .contacts()
+            .of_person(self.account, &self.addresses)
             .await?;
         let rows = engine
             .batches()

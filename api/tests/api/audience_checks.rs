@@ -74,11 +74,8 @@ pub(crate) async fn change_group(server: &TestServer, group: i64, change: &str, 
 
 pub(crate) async fn contact_path(server: &TestServer, person: u8) -> String {
     let phones = vec![number(person).parse().unwrap()];
-    let directory = server.engine.directory();
-    let found = directory
-        .contacts_by_phone(server.account, phones)
-        .await
-        .unwrap();
+    let contacts = server.engine.contacts();
+    let found = contacts.by_phone(server.account, phones).await.unwrap();
     format!("/contacts/{}", found[0].as_ref().unwrap().id)
 }
 

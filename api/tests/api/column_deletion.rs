@@ -1,7 +1,8 @@
 //! Deleting a column from all contacts.
 
 use serde_json::{Value, json};
-use zajil_actors::directory::{Permission, READER_SEARCH_ROWS};
+use zajil_actors::contacts::READER_SEARCH_ROWS;
+use zajil_actors::directory::Permission;
 
 use crate::all_contacts::{to_everybody, with_contacts};
 use crate::audience_checks::{number, post, to_club};

@@ -12,7 +12,7 @@ const EVERYBODY: &str = "phone,name\n+966501110001,Ann\n+966501110002,Bob\n+9665
 /// Has everybody in group 1.
 async fn server() -> TestServer {
     let server = TestServer::new().await;
-    assert_eq!(server.engine.index_contact_groups().await, Ok(true));
+    assert_eq!(server.engine.recount_contacts().await, Ok(true));
     import(&server, "?group_id=1", EVERYBODY).await;
     server
 }

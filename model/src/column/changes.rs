@@ -1,6 +1,7 @@
 //! Counts for each column the stored values that an import empties or replaces.
 
 use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
 
 use super::Columns;
 use crate::address::fnv1a;
@@ -11,7 +12,7 @@ use crate::phone::Phone;
 const MAX_REMEMBERED: usize = 500_000;
 
 /// A cell that a row has changed. Its texts are hashes, and `None` is an empty cell.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CellChange {
     column: String,
     before: Option<u64>,

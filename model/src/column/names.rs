@@ -13,7 +13,7 @@ use super::consent::AskedColumns;
 use super::{Columns, key};
 use crate::id::ContactId;
 
-/// Concurrent requests and the carry-over after a restore can pass [`Columns::MAX_NAMES`].
+/// Earlier versions and the carry-over after a restore can pass [`Columns::MAX_NAMES`].
 const MAX_STORED_NAMES: usize = 2 * Columns::MAX_NAMES;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ pub struct ColumnNames {
     searched_to: Option<ContactId>,
     /// Lets a compare-and-set tell a search from an earlier one at the same position.
     searches: u64,
-    /// Whether a contact has ever had answers about consent. Stored from format 7 on, like `asked`.
+    /// Whether a contact has ever had answers about consent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_answers: bool,
     #[serde(default, skip_serializing_if = "AskedColumns::is_empty")]
@@ -72,7 +72,7 @@ impl ColumnNames {
         admission
     }
 
-    /// Records that contacts have these columns, or are about to get them.
+    /// Records that contacts have these columns. A name without a holder begins a search.
     pub fn note(&mut self, used: &[(&str, Option<ContactId>)]) {
         let mut places =
             FxHashMap::from_iter(self.names.iter().map(|(name, _)| key(name)).zip(0..));
@@ -87,6 +87,14 @@ impl ColumnNames {
                 self.is_searching &= holder.is_some();
             }
         }
+    }
+
+    /// Records the filled columns of some contacts.
+    pub fn note_contacts(&mut self, contacts: &[(ContactId, &Columns)]) {
+        let rows = Vec::from_iter(contacts.iter().map(|(_, columns)| *columns));
+        let holder = |(name, row): (_, Option<usize>)| Some((name, Some(contacts[row?].0)));
+        let found = first_filled_rows(&rows).into_iter().filter_map(holder);
+        self.note(&Vec::from_iter(found));
     }
 
     pub fn holders(&self) -> BTreeSet<ContactId> {
@@ -117,10 +125,7 @@ impl ColumnNames {
 
     /// Continues the search with the next older contacts. An empty page ends the search.
     pub fn search(&mut self, page: &[(ContactId, &Columns)]) {
-        let rows = Vec::from_iter(page.iter().map(|(_, columns)| *columns));
-        let holder = |(name, row): (_, Option<usize>)| Some((name, Some(page[row?].0)));
-        let found = first_filled_rows(&rows).into_iter().filter_map(holder);
-        self.note(&Vec::from_iter(found));
+        self.note_contacts(page);
         self.searched_to = page.last().map(|(id, _)| *id);
         if page.is_empty() {
             self.names.retain(|(_, holder)| holder.is_some());

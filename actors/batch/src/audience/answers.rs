@@ -1,7 +1,7 @@
 //! Gives the rows of an earlier batch to contacts the consent that those contacts have now.
 
-use zajil_actors_records::directory::Contact;
 use zajil_model::column::consent::ANSWERS_COLUMN;
+use zajil_model::contact::Contact;
 use zajil_model::id::AccountId;
 
 use crate::{BatchError, Batches, NewRow, UploadRow};
@@ -21,8 +21,7 @@ impl Batches {
             .filter(|row| is_to_contacts || has_answers(row))
             .filter_map(|row| Some((row.recipient.phone()?, row)))
             .unzip();
-        let directory = &self.0.ports.directory;
-        let contacts = directory.contacts_by_phone(account, phones).await?;
+        let contacts = self.0.ports.contacts.by_phone(account, phones).await?;
         for (row, contact) in rows.into_iter().zip(contacts) {
             renew(row, contact.as_ref());
         }

@@ -3,10 +3,11 @@
 
 use std::vec;
 
-use zajil_actors_records::directory::{Contact, ContactScan};
+use zajil_actors_contacts::ContactScan;
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::column::are_same;
 use zajil_model::column::consent::ANSWERS_COLUMN;
+use zajil_model::contact::Contact;
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 
@@ -41,7 +42,7 @@ impl Batches {
         account: AccountId,
         defaults: &[(String, String)],
     ) -> Result<ContactHeader, StoreError> {
-        let names = self.0.ports.directory.contact_column_names(account).await?;
+        let names = self.0.ports.contacts.column_names(account).await?;
         let (has_answers, columns) = (names.has_answers, names.into_names());
         let has_default =
             |column: &&String| defaults.iter().any(|(name, _)| are_same(name, column));

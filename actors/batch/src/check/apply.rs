@@ -1,7 +1,7 @@
 //! The writing half of a check: skips the rows of people who have left, and adds new members.
 
-use zajil_actors_records::directory::Contact;
 use zajil_model::batch::check::Standing;
+use zajil_model::contact::Contact;
 use zajil_model::refusal::Reason;
 
 use super::Check;
@@ -14,7 +14,7 @@ impl Check {
         let (ports, account) = (&self.batches.0.ports, self.record.account);
         let phones = findings.leavers().filter_map(|row| row.phone).collect();
         let deleted = ports
-            .directory
+            .contacts
             .phones_without_contact(account, phones)
             .await?;
         let skip = |row: &WaitingRow| match findings.reason_to_skip(row)? {

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use zajil_actors_limits::opt_outs::SuppressionSet;
-use zajil_actors_records::directory::Contact;
 use zajil_model::batch::check::Standing;
 use zajil_model::column::consent::{ANSWERS_COLUMN, Cell, Row, Verdict, Wanted, judge};
 use zajil_model::column::{ConsentColumn, Filter, Fit};
+use zajil_model::contact::Contact;
 
 use super::Check;
 use super::findings::Findings;
@@ -35,13 +35,7 @@ impl Check {
             .batches
             .contact_header(account, &text.variables)
             .await?;
-        let asked = self
-            .batches
-            .0
-            .ports
-            .directory
-            .asked_columns(account)
-            .await?;
+        let asked = self.batches.0.ports.contacts.asked_columns(account).await?;
         let (wording, mut filter) = (Wording::parse(text), text.filter());
         let names = Vec::from_iter(header.names.iter().map(String::as_str));
         filter.note_columns(&names);
@@ -73,11 +67,11 @@ impl Check {
         seeks_new_members: bool,
         findings: &mut Findings,
     ) -> Result<(), BatchError> {
-        let (directory, account) = (&self.batches.0.ports.directory, self.record.account);
+        let (stored, account) = (&self.batches.0.ports.contacts, self.record.account);
         for group in groups {
             let rules = self.member_rules().await?;
             let mut filler = Filler::new(&rules.wording, &self.record.text.variables);
-            let mut members = directory.scan_contacts(account, *group, None).await?;
+            let mut members = stored.scan(account, *group, None).await?;
             while let contacts @ [_, ..] = &members.next_page(BLOCK_ROWS).await?[..] {
                 self.note_progress(contacts.len());
                 let addresses = Vec::from_iter(contacts.iter().map(|contact| contact.phone.into()));

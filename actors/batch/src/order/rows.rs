@@ -1,8 +1,8 @@
 //! Reads the rows of an audience for a batch, and notes what its sender should know.
 
-use zajil_actors_records::directory::Contact;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::order::Kept;
+use zajil_model::contact::Contact;
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
@@ -35,7 +35,7 @@ impl Batches {
             return Err(problem::duplicates_in_sources().into());
         }
         let mut cells = RowReader::for_batch(None, &record.text);
-        cells.remember(self.0.ports.directory.asked_columns(record.account).await?);
+        cells.remember(self.0.ports.contacts.asked_columns(record.account).await?);
         let mut reader = self
             .read_audience(record.account, audience)
             .for_batch(record);

@@ -116,8 +116,8 @@ impl KeptRows {
             .flat_map(|copy| &mut copy.row)
             .filter_map(|row| Some((row.recipient.phone()?, row)))
             .unzip();
-        let directory = &self.batches.0.ports.directory;
-        let contacts = directory.contacts_by_phone(self.account, phones).await?;
+        let stored = &self.batches.0.ports.contacts;
+        let contacts = stored.by_phone(self.account, phones).await?;
         for (row, contact) in rows.into_iter().zip(contacts) {
             if let Some(contact) = contact {
                 row.variables = header.row(&contact).variables;

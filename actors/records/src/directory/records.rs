@@ -9,11 +9,9 @@ use serde::{Deserialize, Serialize};
 use zajil_model::access::sso::Subject;
 pub use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT, Permission, Role};
 use zajil_model::address_range::AddressRange;
-use zajil_model::column::Columns;
-use zajil_model::column::consent::Answers;
-use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
+use zajil_model::id::{AccountId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
-use zajil_model::phone::{Country, Phone};
+use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 
@@ -197,30 +195,6 @@ pub struct FormerHash {
     pub hash: [u8; 32],
     /// End of its validity.
     pub until: Timestamp,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Contact {
-    pub id: ContactId,
-    /// Unique in its account.
-    pub phone: Phone,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// Free text.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub label: Option<String>,
-    /// The columns besides the name and the label.
-    #[serde(default, skip_serializing_if = "Columns::is_empty")]
-    pub columns: Columns,
-    /// What imports have said about consent. Stored from format 7 on.
-    #[serde(default, skip_serializing_if = "Answers::is_empty")]
-    pub answers: Answers,
-    /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group_id: Option<i64>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub further_groups: Vec<i64>,
-    pub created_at: Timestamp,
 }
 
 /// A text with `{{variables}}`.

@@ -4,13 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use zajil_model::address_range::AddressRange;
-use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, InstanceId, UserId};
 use zajil_model::instance::{
     DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind, TransportSettings,
 };
 use zajil_model::pace::PaceSpec;
-use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 
 use zajil_transport::Secrets;
@@ -99,44 +97,6 @@ impl NewInstance {
             is_deleted: false,
             created_at: now,
         }
-    }
-}
-
-#[derive(Clone, Debug)]
-pub struct NewContact {
-    /// Unique in the account.
-    pub phone: Phone,
-    /// At most 255 characters.
-    pub name: Option<String>,
-    /// Free text of at most 255 characters.
-    pub label: Option<String>,
-    /// In an import, an empty text removes the column from an existing contact.
-    pub columns: Columns,
-    /// Integer tag that the client chooses.
-    pub group_id: Option<i64>,
-}
-
-/// Changes to a contact. `None` keeps a field, `Some(None)` clears it.
-#[derive(Clone, Debug, Default)]
-pub struct ContactChange {
-    pub phone: Option<Phone>,
-    pub name: Option<Option<String>>,
-    pub label: Option<Option<String>>,
-    /// An empty text removes a column. Columns that are not named stay as they are.
-    pub columns: Columns,
-    pub group_id: Option<Option<i64>>,
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct ContactFilter {
-    /// Text that the name, phone number or label must contain, in any spelling or notation.
-    pub search: Option<String>,
-    pub group_id: Option<i64>,
-}
-
-impl ContactFilter {
-    pub const fn is_empty(&self) -> bool {
-        self.search.is_none() && self.group_id.is_none()
     }
 }
 

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use zajil_actors_runtime::rows::{
-    Age, Export, FromBytes as _, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable,
-    encode, read_all,
+    Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable, encode,
 };
 use zajil_model::id::{MessageId, Shard};
 use zajil_model::lifecycle::Status;
@@ -67,23 +66,16 @@ pub async fn find(
     Ok(row.as_ref().and_then(body_in))
 }
 
-/// Like [`find`], with one read for each partition.
+/// Like [`find`], with few requests.
 #[boxed]
 pub async fn find_all(
     store: &dyn RowStore,
     keys: Vec<ChangeKey>,
 ) -> Result<BTreeMap<ChangeKey, StoredChange>, StoreError> {
-    let mut partitions = BTreeMap::<_, Vec<_>>::new();
-    for key in keys.into_iter().map(row_key) {
-        partitions.entry(key.partition).or_default().push(key.sort);
-    }
-    let mut reads = Vec::new();
-    for (partition, sorts) in partitions {
-        reads.push(async move { store.rows_at(Table::StatusBodies, &partition, sorts).await });
-    }
-    let rows = read_all(reads).await?.into_iter().flatten();
-    let entry = |row: Row| ChangeKey::from_bytes(&row.key.sort).zip(body_in(&row));
-    Ok(rows.filter_map(entry).collect())
+    let rows = Vec::from_iter(keys.iter().copied().map(row_key));
+    let values = store.values(rows.iter().collect()).await?;
+    let entry = |(key, value): (_, Option<Vec<u8>>)| Some((key, BODIES.decode(&value?).ok()?));
+    Ok(keys.into_iter().zip(values).filter_map(entry).collect())
 }
 
 fn row_key(key @ (id, _): ChangeKey) -> RowKey {

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use tokio::time::{Instant, sleep};
 use zajil_model::id::{
-    AccountId, BatchId, ContactId, EndpointId, InstanceId, KeyId, MediaId, Shard, TemplateId, Tick,
-    UserId,
+    AccountId, BatchId, EndpointId, InstanceId, KeyId, MediaId, Shard, TemplateId, Tick, UserId,
 };
 use zajil_storage::StoreError;
 
@@ -20,6 +19,12 @@ pub trait GeneratedId: Sized {
     fn of_tick(tick: Tick, shard: Shard) -> Self;
 }
 
+impl GeneratedId for (Tick, Shard) {
+    fn of_tick(tick: Tick, shard: Shard) -> Self {
+        (tick, shard)
+    }
+}
+
 macro_rules! generated_ids {
     ($($id:ident),* $(,)?) => {$(
         impl GeneratedId for $id {
@@ -31,7 +36,7 @@ macro_rules! generated_ids {
 }
 
 generated_ids!(
-    AccountId, UserId, InstanceId, ContactId, TemplateId, BatchId, KeyId, MediaId, EndpointId
+    AccountId, UserId, InstanceId, TemplateId, BatchId, KeyId, MediaId, EndpointId
 );
 
 /// Issues the ids of stored rows. It never issues an id twice, not even after a crash.
@@ -51,7 +56,7 @@ impl IdGenerator {
     pub async fn allocate<T: GeneratedId>(&self) -> Result<T, StoreError> {
         let (ownership, until) = (self.router.ownership(), Instant::now() + IssueId::TIMEOUT);
         loop {
-            match self.clocks.allocate_for_row().await {
+            match self.clocks.allocate_for_rows(1).await {
                 Err(StoreError::NotOpen(_) | StoreError::Fenced { .. })
                     if !ownership.is_alone() && Instant::now() < until => {}
                 issued => return issued.map(|(tick, shard)| T::of_tick(tick, shard)),
@@ -76,6 +81,6 @@ owner_request!(
     #[number(247)]
     #[retry(Always)]
     async fn execute(self, node: &NodeContext) -> Result<(Tick, Shard), StoreError> {
-        node.clocks.allocate_for_row().await
+        node.clocks.allocate_for_rows(1).await
     }
 );

@@ -20,7 +20,7 @@ pub enum Carry {
     /// which people also change and delete while sending is on hold. The first start after a
     /// restore makes a copy of the whole table, so it should not grow with the messages.
     Merged(fn(Versions<'_>) -> Option<Vec<u8>>),
-    /// Like `Merged`, for contacts. The directory stores each result together with its indexes.
+    /// Like `Merged`, for contacts and the names of their groups. Their writer stores each result.
     AsContact,
     /// The rows stay as they are. The text says why, and `docs/tools/reference/stored-data.toml`
     /// must quote it.

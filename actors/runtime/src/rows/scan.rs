@@ -82,16 +82,15 @@ impl<S: ToBytes, V> Scan<S, V> {
         Ok(Some(rows.into_iter().map(typed).collect()))
     }
 
-    /// Reads those of some rows that exist, in no order and with few requests.
-    pub async fn at(self, store: &dyn RowStore, sorts: Vec<S>) -> Result<Vec<(S, V)>, StoreError>
-    where
-        S: FromBytes,
-    {
-        let sorts = sorts.iter().map(S::to_bytes).collect();
-        let mut found = Vec::new();
-        for row in store.rows_at(self.table, &self.partition, sorts).await? {
-            let value = self.format.decode(&row.value)?;
-            found.extend(S::from_bytes(&row.key.sort).map(|sort| (sort, value)));
+    /// Reads those of some rows that exist, with few requests.
+    pub async fn at(self, store: &dyn RowStore, sorts: Vec<S>) -> Result<Vec<(S, V)>, StoreError> {
+        let key = |sort: &S| RowKey::new(self.table, &self.partition[..], sort.to_bytes());
+        let (keys, mut found) = (Vec::from_iter(sorts.iter().map(key)), Vec::new());
+        let values = store.values(keys.iter().collect()).await?;
+        for (sort, value) in sorts.into_iter().zip(values) {
+            if let Some(value) = value {
+                found.push((sort, self.format.decode(&value)?));
+            }
         }
         Ok(found)
     }

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use serde_json::json;
 use zajil_actors::batch::batches_with_groups;
-use zajil_actors::directory::{NewContact, NewKey, Permission};
+use zajil_actors::directory::{NewKey, Permission};
 use zajil_actors::engine::tables;
 use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_actors::webhooks::EndpointChange;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::column::Columns;
+use zajil_model::contact::NewContact;
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
 use zajil_model::opt_out::button::DeclaredButton;
@@ -214,11 +215,12 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
         columns: Columns::default(),
         group_id: None,
     };
-    let contact = directory.create_contact(account, contact).await.unwrap();
+    let contacts = site.world.engine.contacts().clone();
+    let contact = contacts.create(account, contact).await.unwrap();
     let number = site.world.add_instance("branch").await.id;
     site.back_up().await;
     directory.revoke_key(account, key.id).await.unwrap();
-    directory.delete_contact(account, contact.id).await.unwrap();
+    contacts.delete(account, contact.id).await.unwrap();
     let instances = site.world.engine.instances();
     instances.delete_instance(account, number).await.unwrap();
     site.restore().await;
@@ -239,8 +241,10 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
             .is_none()
     );
     assert!(
-        directory
-            .contact(account, contact.id)
+        site.world
+            .engine
+            .contacts()
+            .get(account, contact.id)
             .await
             .unwrap()
             .is_some()
@@ -369,10 +373,10 @@ async fn later_campaign_reaches_its_later_group() {
     site.back_up().await;
     let (account, engine) = (site.world.account, &site.world.engine);
     let named = engine
-        .directory()
-        .name_contact_group(account, Some(5), "Club".to_owned());
+        .contacts()
+        .name_group(account, Some(5), "Club".to_owned());
     named.await.unwrap();
-    let (_, audience) = club(engine.directory(), account, 3).await;
+    let (_, audience) = club(engine.contacts(), account, 3).await;
     let mut new = new_batch(std::slice::from_ref(&site.world.instance));
     new.start_at = Some(site.world.clock.now() + Duration::from_secs(60));
     let id = engine
@@ -392,7 +396,7 @@ async fn later_campaign_reaches_its_later_group() {
     seconds(15).await;
 
     assert_eq!(site.world.whatsapp.frames().len(), 3);
-    let groups = engine.directory().contact_groups(account).await.unwrap();
+    let groups = engine.contacts().groups(account).await.unwrap();
     assert_eq!(groups[0].name, "Club");
     assert_eq!(batches_with_groups(&*site.old).await, Ok(vec![id]));
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zajil_actors::directory::DirectoryError;
+use zajil_actors::contacts::Mode;
 use zajil_actors::runtime::EngineError;
 use zajil_model::lifecycle::Status;
 use zajil_model::wait::WaitDetail;
@@ -47,17 +47,18 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
 async fn running_imports_end_when_space_gets_low() {
     let store = Arc::new(FaultyStore::default());
     let world = World::on(store.clone(), per_second(10.0)).await;
-    let mut import = world
-        .engine
-        .directory()
-        .import_contacts(world.account, Default::default());
+    let mut import =
+        world
+            .engine
+            .contacts()
+            .import_rows(world.account, Default::default(), Mode::Store);
     let entries = [opt_out("+966501234567", world.clock.now())];
 
     *store.disk_pressure.lock() = DiskPressure::Low;
 
     assert_eq!(
-        import.store(Vec::new()).await,
-        Err(DirectoryError::Store(StoreError::Full))
+        import.import(Vec::new()).await,
+        Err(StoreError::Full.into())
     );
     let entered = world
         .engine

@@ -121,15 +121,12 @@ impl RowStore for CountingStore {
         Ok(rows)
     }
 
-    async fn rows_at(
-        &self,
-        table: Table,
-        partition: &[u8],
-        sorts: Vec<Vec<u8>>,
-    ) -> Result<Vec<Row>, StoreError> {
-        let requests = sorts.len().div_ceil(NAMED_ROWS);
-        self.bill.lock().add_read(table, requests, requests);
-        self.inner.rows_at(table, partition, sorts).await
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        for keys in keys.chunk_by(|one, next| one.partition == next.partition) {
+            let requests = keys.len().div_ceil(NAMED_ROWS);
+            self.bill.lock().add_read(keys[0].table, requests, requests);
+        }
+        self.inner.values(keys).await
     }
 
     async fn rows_with_prefixes(

@@ -50,8 +50,8 @@ impl Shop {
     }
 
     async fn group(&self) -> Audience {
-        let directory = self.cluster.engine(self.edge).directory();
-        club(directory, self.account, PEOPLE).await.1
+        let contacts = self.cluster.engine(self.edge).contacts();
+        club(contacts, self.account, PEOPLE).await.1
     }
 
     /// Returns all rows of a draft that has each of its people twice.

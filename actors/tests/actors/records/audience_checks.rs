@@ -4,10 +4,10 @@ use zajil_actors::batch::{
     BatchError, BatchSettings, BatchView, KeptPeople, Progress, Provenance, Revision, RowSource,
     UploadRow, part_state,
 };
-use zajil_actors::directory::Membership;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::batch::check::CheckPause;
 use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::contact::{Action, Membership};
 use zajil_model::id::{BatchId, ContactId};
 use zajil_model::refusal::Reason;
 use zajil_model::time::{Clock, Timestamp};
@@ -25,14 +25,18 @@ impl BatchFixture {
         let (account, mut new) = (self.account.id, self.new_batch());
         new.instances.truncate(1);
         let id = self.batches.create(account, new).await.unwrap().record.id;
-        let (members, audience) = club(&self.node.directory, account, 10).await;
+        let (members, audience) = club(&self.node.contacts, account, 10).await;
         copy_audience(&self.batches, account, id, &audience).await;
         (id, members)
     }
 
     async fn leave(&self, member: ContactId) {
-        let directory = &self.node.directory;
-        let left = directory.change_members(self.account.id, 5, vec![member], Membership::Leave);
+        let contacts = &self.node.contacts;
+        let left = contacts.change_each(
+            self.account.id,
+            Action::Group(Membership::Leave, 5),
+            vec![member],
+        );
         left.await.unwrap();
     }
 
@@ -99,9 +103,9 @@ async fn resumed_batch_is_checked_first() {
     let (id, members) = fixture.draft_to_club().await;
     fixture.command(id, BatchCommand::Start).await;
     fixture.command(id, BatchCommand::Pause).await;
-    let directory = &fixture.node.directory;
-    directory
-        .delete_contact(fixture.account.id, members[3])
+    let contacts = &fixture.node.contacts;
+    contacts
+        .delete(fixture.account.id, members[3])
         .await
         .unwrap();
     assert!(fixture.checked_until(id).await < Some(fixture.node.clock.now()));

@@ -149,6 +149,7 @@ impl BatchFixture {
             clocks: Arc::clone(&node.clocks),
             ids: node.ids.clone(),
             directory: node.directory.clone(),
+            contacts: node.contacts.clone(),
             events: Arc::new(WithoutFeed(node.store.clone())),
             opt_outs: node.opt_outs.clone(),
             identity: Identity::new(node.store.clone(), node.as_clock()),

@@ -2,12 +2,13 @@
 
 mod bulk;
 mod columns;
+mod recount;
 mod shop;
 
 use std::path::Path;
 use std::sync::Arc;
 
-use zajil_actors::directory::{ContactChange, Membership};
+use zajil_model::contact::{Action, ContactChange, Membership};
 use zajil_storage_engines::{EmbeddedConfig, EmbeddedStore, restore};
 
 use crate::records::support::Node;
@@ -22,7 +23,7 @@ async fn cost_of_a_group_is_independent_of_other_contacts() {
     for others in [10..100, 100..1_000] {
         shop.import(others, 2).await.unwrap();
         let before = shop.faults.read_cost();
-        let mut members = shop.directory.group_members(shop.account, 1).await.unwrap();
+        let mut members = shop.contacts.group_members(shop.account, 1).await.unwrap();
         assert_eq!(members.next_page(99).await.unwrap().len(), 10);
         assert_eq!(shop.page(Some(1), 0, 99).await.total, 10);
         costs.push(shop.faults.read_cost() - before);
@@ -45,31 +46,32 @@ async fn concurrent_imports_lose_no_group() {
         for group in 1..=3 {
             assert_eq!(shop.size(group).await, 200);
         }
-        assert_eq!(shop.directory.contact_count(shop.account).await, Ok(200));
+        assert_eq!(shop.contacts.count(shop.account).await, Ok(200));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn crash_after_any_write_leaves_sizes_right() {
-    for writes in 0..6 {
+    for (appends, stored) in [(0, 0), (1, 128), (2, 256)] {
         let shop = Shop::on_database().await;
         shop.import(0..3, 1).await.unwrap();
 
-        shop.faults.refuse_writes_after(Some(writes));
-        shop.import(0..6, 2).await.unwrap_err();
+        shop.faults.refuse_appends_after(Some(appends));
+        shop.import(0..300, 2).await.unwrap_err();
 
-        assert_eq!(shop.size(2).await, writes as u64);
-        shop.faults.refuse_writes_after(None);
-        shop.import(0..6, 2).await.unwrap();
-        assert_eq!((shop.size(1).await, shop.size(2).await), (3, 6));
+        assert_eq!(shop.size(2).await, stored);
+        shop.faults.refuse_appends_after(None);
+        shop.import(0..300, 2).await.unwrap();
+        assert_eq!((shop.size(1).await, shop.size(2).await), (3, 300));
+        assert_eq!(shop.contacts.count(shop.account).await, Ok(300));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn changes_by_0_3_are_indexed_despite_crashes() {
-    for writes in 0..9 {
+    for writes in 0..2 {
         let shop = Shop::new().await;
-        let (directory, account) = (&shop.directory, shop.account);
+        let (contacts, account) = (&shop.contacts, shop.account);
         shop.import(0..3, 1).await.unwrap();
         shop.faults.discard_rows(Some(is_index));
         shop.import(3..5, 1).await.unwrap();
@@ -77,21 +79,21 @@ async fn changes_by_0_3_are_indexed_despite_crashes() {
             group_id: Some(Some(-2)),
             ..ContactChange::default()
         };
-        directory
-            .update_contact(account, shop.contact(0).await.id, moved)
+        contacts
+            .update(account, shop.contact(0).await.id, moved)
             .await
             .unwrap();
-        directory
-            .delete_contact(account, shop.contact(1).await.id)
+        contacts
+            .delete(account, shop.contact(1).await.id)
             .await
             .unwrap();
         shop.faults.discard_rows(None);
 
-        shop.faults.refuse_writes_after(Some(writes));
-        directory.index_groups().await.unwrap_err();
+        shop.faults.refuse_appends_after(Some(writes));
+        shop.recount().await.unwrap_err();
         assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
-        shop.faults.refuse_writes_after(None);
-        directory.index_groups().await.unwrap();
+        shop.faults.refuse_appends_after(None);
+        shop.recount().await.unwrap();
 
         assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
     }
@@ -107,13 +109,9 @@ async fn contacts_may_change_while_they_are_indexed() {
     shop.import(4_300..4_400, 3).await.unwrap();
     shop.faults.discard_rows(None);
 
-    let cleared = shop.directory.clear_group(shop.account, 3);
-    tokio::try_join!(
-        shop.directory.index_groups(),
-        cleared,
-        shop.import(0..50, 2)
-    )
-    .unwrap();
+    let cleared = shop.contacts.clear_group(shop.account, 3);
+    let recounted = async { Ok(shop.recount().await?) };
+    tokio::try_join!(recounted, cleared, shop.import(0..50, 2)).unwrap();
 
     assert_eq!(
         [shop.size(1).await, shop.size(2).await, shop.size(3).await],
@@ -130,8 +128,8 @@ async fn contact_is_in_at_most_100_groups() {
 
     let ids = vec![shop.contact(0).await.id];
     let added = shop
-        .directory
-        .change_members(shop.account, 100, ids, Membership::Join);
+        .contacts
+        .change_each(shop.account, Action::Group(Membership::Join, 100), ids);
 
     assert!(
         added
@@ -140,7 +138,7 @@ async fn contact_is_in_at_most_100_groups() {
             .to_string()
             .contains("is in 100 groups")
     );
-    assert!(shop.import(0..1, 100).await.unwrap()[0].cannot_join);
+    assert!(shop.import(0..1, 100).await.unwrap()[0].not_joined > 0);
     assert_eq!((shop.size(99).await, shop.size(100).await), (1, 0));
 }
 
@@ -161,7 +159,7 @@ async fn released_groups_of_0_3_are_indexed_whole() {
     let shop = Shop::of(node, account);
     assert_eq!((shop.size(regulars).await, shop.size(5).await), (3, 1));
 
-    shop.directory.index_groups().await.unwrap();
+    shop.recount().await.unwrap();
 
     assert!(shop.import(31..32, 5).await.unwrap()[0].has_joined);
     assert_eq!((shop.size(regulars).await, shop.size(5).await), (3, 2));

@@ -1,10 +1,10 @@
 //! Tests of an account's contacts: unique phone numbers, updates, filters and pages.
 
-use zajil_actors::directory::{
-    Contact, ContactChange, ContactFilter, DirectoryError, ImportOptions, NewContact, Page,
-    PageRequest,
-};
+use zajil_actors::contacts::{ContactError, ContactFilter, Mode};
+use zajil_actors::directory::{Page, PageRequest};
 use zajil_model::column::Columns;
+use zajil_model::contact::import::ImportOptions;
+use zajil_model::contact::{Contact, ContactChange, NewContact};
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_storage::{RowKey, RowWrite, Table};
@@ -22,8 +22,8 @@ fn contact(recipient: Phone, name: &str, group: i64) -> NewContact {
 }
 
 async fn all(node: &Node, account: AccountId, filter: &ContactFilter) -> Page<Contact> {
-    node.directory
-        .contacts(
+    node.contacts
+        .page(
             account,
             filter,
             None,
@@ -40,59 +40,49 @@ async fn all(node: &Node, account: AccountId, filter: &ContactFilter) -> Page<Co
 async fn phone_number_is_unique_within_an_account() {
     let node = Node::new();
     let (one, other) = (node.account("one").await, node.account("other").await);
-    let directory = &node.directory;
-    let ann = directory
-        .create_contact(one.id, contact(phone(1), "Ann", 1))
+    let contacts = &node.contacts;
+    let ann = contacts
+        .create(one.id, contact(phone(1), "Ann", 1))
         .await
         .unwrap();
-    let bob = directory
-        .create_contact(one.id, contact(phone(2), "Bob", 1))
+    let bob = contacts
+        .create(one.id, contact(phone(2), "Bob", 1))
         .await
         .unwrap();
-    let taken = |result: Result<Contact, DirectoryError>| {
+    let taken = |result: Result<Contact, ContactError>| {
         matches!(
             result,
-            Err(DirectoryError::Field(ref problem)) if problem.field() == Some("phone_number")
+            Err(ContactError::Refused(ref problem)) if problem.field() == Some("phone_number")
         )
     };
 
     assert!(taken(
-        directory
-            .create_contact(one.id, contact(phone(1), "Eve", 1))
-            .await
+        contacts.create(one.id, contact(phone(1), "Eve", 1)).await
     ));
     let to_ann = ContactChange {
         phone: Some(phone(1)),
         ..ContactChange::default()
     };
-    assert!(taken(
-        directory
-            .update_contact(one.id, bob.id, to_ann.clone())
-            .await
-    ));
+    assert!(taken(contacts.update(one.id, bob.id, to_ann.clone()).await));
     assert!(
-        directory
-            .create_contact(other.id, contact(phone(1), "Ann", 1))
+        contacts
+            .create(other.id, contact(phone(1), "Ann", 1))
             .await
             .is_ok()
     );
 
-    directory.delete_contact(one.id, ann.id).await.unwrap();
+    contacts.delete(one.id, ann.id).await.unwrap();
     assert_eq!(
-        directory
-            .update_contact(one.id, bob.id, to_ann)
-            .await
-            .unwrap()
-            .phone,
+        contacts.update(one.id, bob.id, to_ann).await.unwrap().phone,
         phone(1)
     );
     assert!(
-        directory
-            .create_contact(one.id, contact(phone(2), "Bo", 1))
+        contacts
+            .create(one.id, contact(phone(2), "Bo", 1))
             .await
             .is_ok()
     );
-    assert!(directory.delete_contact(one.id, ann.id).await.is_err());
+    assert!(contacts.delete(one.id, ann.id).await.is_err());
 }
 
 #[tokio::test]
@@ -100,8 +90,8 @@ async fn update_changes_only_the_given_fields() {
     let node = Node::new();
     let account = node.account("acme").await;
     let made = node
-        .directory
-        .create_contact(account.id, contact(phone(1), "Ann", 7))
+        .contacts
+        .create(account.id, contact(phone(1), "Ann", 7))
         .await
         .unwrap();
 
@@ -109,14 +99,14 @@ async fn update_changes_only_the_given_fields() {
         name: Some(None),
         ..ContactChange::default()
     };
-    node.directory
-        .update_contact(account.id, made.id, change)
+    node.contacts
+        .update(account.id, made.id, change)
         .await
         .unwrap();
 
     let stored = node
-        .directory
-        .contact(account.id, made.id)
+        .contacts
+        .get(account.id, made.id)
         .await
         .unwrap()
         .unwrap();
@@ -128,10 +118,10 @@ async fn totals_are_exact_after_concurrent_changes() {
     let node = Node::new();
     let account = node.account("acme").await;
     let adding = (0..200).map(|n| {
-        let directory = node.directory.clone();
+        let contacts = node.contacts.clone();
         let new = contact(phone(n), &format!("Person {n}"), (n % 2) as i64);
         node.tracker
-            .spawn(async move { directory.create_contact(account.id, new).await })
+            .spawn(async move { contacts.create(account.id, new).await })
     });
     for added in adding.collect::<Vec<_>>() {
         added.await.unwrap().unwrap();
@@ -159,8 +149,8 @@ async fn totals_are_exact_after_concurrent_changes() {
         limit: 50,
     };
     let page = node
-        .directory
-        .contacts(account.id, &ContactFilter::default(), None, last)
+        .contacts
+        .page(account.id, &ContactFilter::default(), None, last)
         .await
         .unwrap();
     assert_eq!((page.items.len(), page.total), (5, 200));
@@ -169,21 +159,21 @@ async fn totals_are_exact_after_concurrent_changes() {
 #[tokio::test]
 async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
     let node = Node::new();
-    let (account, directory) = (node.account("acme").await.id, &node.directory);
+    let (account, contacts) = (node.account("acme").await.id, &node.contacts);
     let people = |numbers: std::ops::Range<_>| {
         numbers
             .map(|n| contact(phone(n), "Sara", 1).into())
             .collect()
     };
-    let mut import = directory.import_contacts(account, ImportOptions::default());
-    import.store(people(0..20)).await.unwrap();
+    let mut import = contacts.import_rows(account, ImportOptions::default(), Mode::Store);
+    import.import(people(0..20)).await.unwrap();
     // Lets the account seem to have many more.
     let counts = [&b"contacts"[..], &account.get().to_be_bytes()].concat();
     let count = RowKey::new(Table::Meta, counts, 0_u64.to_be_bytes());
     let many = RowWrite::put(count, 50_000_u64.to_be_bytes().to_vec());
     node.store.write(vec![many]).await.unwrap();
 
-    let rows = import.store(people(10..150)).await.unwrap();
+    let rows = import.import(people(10..150)).await.unwrap();
 
     assert_eq!(rows.iter().filter(|row| row.is_new).count(), 130);
     let first = node
@@ -200,25 +190,26 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
     let all = all(&node, account, &ContactFilter::default()).await.items;
     assert!(all.len() == 150 && all.is_sorted_by(|newer, older| newer.id > older.id));
     let (filter, page) = (ContactFilter::default(), PageRequest { skip: 0, limit: 3 });
-    let next = directory
-        .contacts(account, &filter, Some(all[128].id), page)
+    let next = contacts
+        .page(account, &filter, Some(all[128].id), page)
         .await;
     assert_eq!(next.unwrap().items, all[129..132]);
     for contact in [&all[0], &all[149]] {
         assert_eq!(
-            directory.contact(account, contact.id).await,
+            contacts.get(account, contact.id).await,
             Ok(Some(contact.clone()))
         );
-        assert_eq!(directory.delete_contact(account, contact.id).await, Ok(()));
+        assert_eq!(contacts.delete(account, contact.id).await, Ok(()));
     }
 }
 
 #[tokio::test]
 async fn millions_of_contacts_get_new_partitions() {
     let node = Node::new();
-    let (account, directory) = (node.account("acme").await.id, &node.directory);
+    let (account, contacts) = (node.account("acme").await.id, &node.contacts);
     let key =
         |name: &str, rest: &[u8]| [name.as_bytes(), &account.get().to_be_bytes(), rest].concat();
+    contacts.recount(&[account]).await.unwrap();
     let count = RowKey::new(Table::Meta, key("contacts", &[]), 0_u64.to_be_bytes());
     let many = RowWrite::put(count, 8_000_000_u64.to_be_bytes().to_vec());
     node.store.write(vec![many]).await.unwrap();
@@ -226,14 +217,13 @@ async fn millions_of_contacts_get_new_partitions() {
     // The first import announces a generation, and the second uses it.
     for numbers in [0..20, 20..30] {
         let people = numbers.map(|n| contact(phone(n), "Sara", 1).into());
-        directory
-            .import_contacts(account, ImportOptions::default())
-            .store(people.collect())
+        contacts
+            .import_rows(account, ImportOptions::default(), Mode::Store)
+            .import(people.collect())
             .await
             .unwrap();
         node.clock.pass(seconds(1_000));
     }
-    directory.index_groups().await.unwrap();
 
     for table in [key("", &[]), key("members", &1_i64.to_be_bytes())] {
         let mut counts = [0; 3];
@@ -254,14 +244,14 @@ async fn millions_of_contacts_get_new_partitions() {
             ..ContactFilter::default()
         };
         let page = PageRequest { skip: 0, limit: 3 };
-        let page = directory.contacts(account, &filter, Some(listed[after].id), page);
+        let page = contacts.page(account, &filter, Some(listed[after].id), page);
         assert_eq!(page.await.unwrap().items, listed[after + 1..after + 4]);
     }
     for contact in [&listed[0], &listed[29]] {
-        assert_eq!(directory.delete_contact(account, contact.id).await, Ok(()));
+        assert_eq!(contacts.delete(account, contact.id).await, Ok(()));
     }
     assert_eq!(
-        directory.group_sizes(account, vec![1]).await.unwrap()[&1],
+        contacts.group_sizes(account, vec![1]).await.unwrap()[&1],
         28
     );
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use zajil_model::id::{ContactId, Shard};
+use zajil_model::id::{Shard, TemplateId};
 use zajil_model::time::Clock;
 
 use crate::records::support::{Node, seconds};
@@ -16,7 +16,7 @@ async fn no_id_is_assigned_twice_after_a_crash() {
     for _ in 0..3 {
         let node = node.restarted();
         for _ in 0..50 {
-            let id: ContactId = node.ids.allocate().await.unwrap();
+            let id: TemplateId = node.ids.allocate().await.unwrap();
             assert!(given.insert(id), "{id} was given before");
         }
     }

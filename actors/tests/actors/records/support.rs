@@ -7,15 +7,18 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use zajil_actors::channel::Channels;
+use zajil_actors::contacts::Contacts;
 use zajil_actors::directory::records::DEFAULT_RATE_LIMIT;
 use zajil_actors::directory::{Account, Directory, NewInstance, NewKey, Permission};
 use zajil_actors::opt_outs::OptOutList;
-use zajil_actors::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
-use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
+use zajil_actors::runtime::context::{NodeContext, NodePorts};
+use zajil_actors::runtime::ids::{IdGenerator, ShardClocks};
+use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_model::wa_id::WaIdKey;
 use zajil_storage::Store;
 use zajil_storage_engines::MemoryStore;
 use zajil_tasks::Tasks;
@@ -58,6 +61,7 @@ pub(crate) struct Node {
     pub(crate) ids: IdGenerator,
     pub(crate) tracker: Tasks,
     pub(crate) directory: Directory,
+    pub(crate) contacts: Contacts,
     pub(crate) opt_outs: OptOutList,
 }
 
@@ -76,17 +80,16 @@ impl Node {
     }
 
     pub(crate) fn on(store: Arc<dyn Store>, clock: Arc<TestClock>) -> Self {
-        let tracker = Tasks::new();
-        let clocks = ShardClocks::new(
-            store.clone(),
-            as_clock(&clock),
-            tracker.clone(),
-            OpenMode::OnDemand,
-        );
-        let ids = IdGenerator::new(
-            Arc::clone(&clocks),
-            ShardRouter::new(ClusterAccess::alone()),
-        );
+        let context = Arc::new(NodeContext::new(NodePorts {
+            store: store.clone(),
+            clock: as_clock(&clock),
+            cluster_access: ClusterAccess::alone(),
+            sending: tokio::runtime::Handle::current(),
+            wa_key: WaIdKey::new([1; 32]),
+            is_sending_held: false,
+            seed: 1,
+        }));
+        let (tracker, clocks, ids) = (context.tasks.clone(), context.clocks.clone(), context.ids());
         let directory = Directory::new(
             store.clone(),
             as_clock(&clock),
@@ -97,6 +100,7 @@ impl Node {
         );
         Self {
             opt_outs: OptOutList::new(store.clone()),
+            contacts: Contacts::new(context),
             store,
             clock,
             clocks,

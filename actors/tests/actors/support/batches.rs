@@ -6,7 +6,7 @@ use std::time::Duration;
 use zajil_actors::batch::{
     BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RetryPlan, RowErrors,
 };
-use zajil_actors::directory::{Directory, NewContact};
+use zajil_actors::contacts::Contacts;
 use zajil_actors::engine::dispatch::MarkCopy;
 use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
@@ -14,6 +14,7 @@ use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::audience::Audience;
 use zajil_model::column::Columns;
+use zajil_model::contact::NewContact;
 use zajil_model::id::{AccountId, BatchId, ContactId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -91,7 +92,7 @@ pub(crate) async fn end_copy(
 
 /// Creates contacts in group 5, and returns their ids with the audience of that group.
 pub(crate) async fn club(
-    directory: &Directory,
+    contacts: &Contacts,
     account: AccountId,
     members: u64,
 ) -> (Vec<ContactId>, Audience) {
@@ -104,7 +105,7 @@ pub(crate) async fn club(
             columns: Columns::default(),
             group_id: Some(5),
         };
-        ids.push(directory.create_contact(account, new).await.unwrap().id);
+        ids.push(contacts.create(account, new).await.unwrap().id);
     }
     let audience = Audience {
         groups: vec![5],

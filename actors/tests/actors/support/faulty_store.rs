@@ -60,6 +60,8 @@ pub(crate) struct FaultyStore {
     pub(crate) silent_since: Mutex<Option<zajil_model::time::Timestamp>>,
     /// Makes callers divide their writes as for a database.
     pub(crate) is_database: Mutex<bool>,
+    /// Whether some writes of several partitions cannot be finished yet.
+    pub(crate) has_open_writes: AtomicBool,
     pub(crate) disk_pressure: Mutex<zajil_storage::DiskPressure>,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
     /// outdated.
@@ -100,6 +102,9 @@ pub(crate) struct FaultyStore {
     write_start_ms: AtomicU64,
     /// Number of writes of rows that still succeed; `None` is no limit.
     writes_left: Mutex<Option<usize>>,
+    /// Number of appends that still succeed; `None` is no limit.
+    appends_left: Mutex<Option<usize>>,
+    /// Rows that writes and appends lose.
     discarded_rows: Mutex<Option<RowFilter>>,
     /// Attempts that were appended, in order: 1 for the first attempt of a message, 2 for its
     /// second. Includes refused appends.
@@ -299,6 +304,10 @@ impl FaultyStore {
     /// Refuses all writes of rows after the next `count`. `None` allows them again.
     pub(crate) fn refuse_writes_after(&self, count: Option<usize>) {
         *self.writes_left.lock() = count;
+    }
+
+    pub(crate) fn refuse_appends_after(&self, count: Option<usize>) {
+        *self.appends_left.lock() = count;
     }
 
     /// Makes writes leave out some of their rows. `None` writes all rows again.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use super::{Question, names_offers};
 use crate::address::fnv1a;
 use crate::column::letters;
@@ -26,7 +28,7 @@ crate::listed_enum! {
 }
 
 /// Tells imports apart, because a yes does not lift a no of the same import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ImportTag(u32);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,6 +45,10 @@ impl ImportTag {
     pub fn of(import_id: &str) -> Self {
         let hash = fnv1a(import_id.as_bytes());
         Self((hash ^ (hash >> 32)) as u32)
+    }
+
+    pub const fn number(self) -> u32 {
+        self.0
     }
 }
 

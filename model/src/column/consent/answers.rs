@@ -8,7 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::answer::mark_name;
-use super::{Answer, Consent, ConsentColumn, Question, Reply, is_ticked};
+use super::{Answer, Consent, ConsentColumn, ImportTag, Question, Reply, is_ticked};
 use crate::column::{Columns, key};
 
 /// The column in which exports and the rows of an audience have the answers of their contacts.
@@ -72,6 +72,29 @@ impl Answers {
     #[must_use]
     pub fn marks(&self) -> Self {
         self.only(&|answer| answer.question == Question::Mark && answer.reply == Reply::No)
+    }
+
+    /// Returns the stop marks that an import has [noted](Self::note_marks).
+    #[must_use]
+    pub fn marks_of(&self, import: ImportTag) -> Self {
+        let mut marks = self.only(&|answer| answer.import == Some(import));
+        marks.0.iter_mut().for_each(|mark| mark.import = None);
+        marks
+    }
+
+    /// Notes the stop marks of a row with their import, in place of those of earlier imports.
+    pub fn note_marks(&mut self, row: &Self, import: ImportTag) {
+        for mark in row.marks().0 {
+            self.0.retain(|earlier| !earlier.has_subject_of(&mark));
+            let import = Some(import);
+            self.add(Answer { import, ..mark });
+        }
+    }
+
+    /// Keeps the answers to the questions that `others` answer, too.
+    pub fn retain_among(&mut self, others: &Self) {
+        self.0
+            .retain(|answer| others.iter().any(|other| other.has_subject_of(answer)));
     }
 
     /// Keeps the marks of an imported `row` that the contact's `cells` do not have. Such a mark comes

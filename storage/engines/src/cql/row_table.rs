@@ -12,11 +12,13 @@ use crate::intents::{StoredRow, Swap, UNCONDITIONAL_TABLES, visible_value};
 
 mod full_scan;
 mod listing;
+mod named;
 mod packing;
 mod prefixes;
 
 pub(super) use full_scan::{each_row, scan_page};
-pub(super) use listing::{rows, rows_at};
+pub(super) use listing::rows;
+pub(super) use named::values;
 pub(super) use packing::{MAX_PARTITIONS, MAX_SHARED_BYTES, PlainWrite, ROW_OVERHEAD, pack};
 pub(super) use prefixes::{Wanted, rows_of_many};
 

@@ -280,8 +280,8 @@ statements! {
              ALLOW FILTERING",
         get: Read = "SELECT value, lock FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
         get_many: Read =
-            "SELECT sort, value, lock FROM KEYSPACE.rows \
-             WHERE tab = ? AND part = ? AND sort IN ?",
+            "SELECT part, sort, value, lock FROM KEYSPACE.rows \
+             WHERE tab = ? AND part IN ? AND sort IN ? LIMIT ?",
         range_of_many: Scan =
             "SELECT part, sort, value, lock FROM KEYSPACE.rows \
              WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ? LIMIT ?",

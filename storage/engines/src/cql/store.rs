@@ -22,7 +22,7 @@ use zajil_tasks::{SpawnBoxed as _, boxed};
 use super::shard::ShardProjection;
 use super::shared_requests::Urgency;
 use super::writer::{AppendCall, AppendReply, WaitingBytes, WriterMsg};
-use super::{CqlStore, intents, person_index, row_table};
+use super::{CqlStore, intents, person_index, row_table, server_clocks};
 use crate::projection::key::QueueKey;
 
 /// Additional time that a claim needs under high load, compared with an append. A claim may wait for
@@ -172,15 +172,14 @@ impl RowStore for CqlStore {
             .await
     }
 
-    async fn rows_at(
-        &self,
-        table: Table,
-        partition: &[u8],
-        sorts: Vec<Vec<u8>>,
-    ) -> Result<Vec<Row>, StoreError> {
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
         self.shared.check()?;
-        let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());
-        self.run(async move { row_table::rows_at(&db, table, &partition, &sorts).await })
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let db = Arc::clone(&self.shared.db);
+        let keys = Vec::from_iter(keys.into_iter().cloned());
+        self.run(async move { row_table::values(&db, &keys).await })
             .await
     }
 
@@ -470,6 +469,17 @@ impl Store for CqlStore {
             Ok(millis.map(|(millis,)| Timestamp::from_millis(millis)))
         })
         .await
+    }
+
+    async fn latest_clock(&self) -> Result<Option<Timestamp>, StoreError> {
+        self.shared.check()?;
+        let db = Arc::clone(&self.shared.db);
+        self.run(async move { server_clocks::latest(&db).await.map(Some) })
+            .await
+    }
+
+    fn write_after(&self, time: Timestamp) {
+        self.shared.db.observe_stamp(time.as_micros());
     }
 
     fn stalled(&self) -> Vec<String> {

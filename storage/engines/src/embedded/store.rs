@@ -141,20 +141,19 @@ impl RowStore for EmbeddedStore {
         self.shared.projection.row(key)
     }
 
-    async fn rows_at(
-        &self,
-        table: Table,
-        partition: &[u8],
-        sorts: Vec<Vec<u8>>,
-    ) -> Result<Vec<Row>, StoreError> {
-        let keys: Vec<_> = sorts
-            .into_iter()
-            .map(|sort| RowKey::new(table, partition, sort))
-            .collect();
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        /// So few rows need no blocking thread, see `row`.
+        const FEW: usize = 32;
+        self.shared.check()?;
+        let value = |row: Option<Row>| row.map(|row| row.value);
+        if keys.len() <= FEW {
+            let read = |key| self.shared.projection.row(key).map(value);
+            return keys.into_iter().map(read).collect();
+        }
+        let keys = Vec::from_iter(keys.into_iter().cloned());
         self.run_blocking(move |projection| {
-            keys.iter()
-                .filter_map(|key| projection.row(key).transpose())
-                .collect()
+            let read = |key| projection.row(key).map(value);
+            keys.iter().map(read).collect()
         })
         .await
     }

@@ -1,6 +1,6 @@
 //! A carry-over keeps what both stores have done to contacts and groups.
 
-use zajil_actors::directory::{ContactChange, Directory, Membership};
+use zajil_model::contact::{Action, ContactChange, Membership};
 use zajil_model::id::ContactId;
 use zajil_model::phone::Phone;
 
@@ -11,8 +11,8 @@ fn number(person: u64) -> Phone {
 }
 
 impl Site {
-    fn directory(&self) -> &Directory {
-        self.world.engine.directory()
+    fn contacts(&self) -> &zajil_actors::contacts::Contacts {
+        self.world.engine.contacts()
     }
 
     async fn add(&self, person: u64, group: i64) -> ContactId {
@@ -23,12 +23,12 @@ impl Site {
             columns: Columns::default(),
             group_id: Some(group),
         };
-        let created = self.directory().create_contact(self.world.account, new);
+        let created = self.contacts().create(self.world.account, new);
         created.await.unwrap().id
     }
 
     async fn delete(&self, id: ContactId) {
-        let deleted = self.directory().delete_contact(self.world.account, id);
+        let deleted = self.contacts().delete(self.world.account, id);
         deleted.await.unwrap();
     }
 
@@ -37,9 +37,7 @@ impl Site {
             phone: Some(number(person)),
             ..ContactChange::default()
         };
-        let changed = self
-            .directory()
-            .update_contact(self.world.account, id, change);
+        let changed = self.contacts().update(self.world.account, id, change);
         changed.await.unwrap();
     }
 
@@ -48,22 +46,22 @@ impl Site {
             columns: cells.iter().copied().collect(),
             ..ContactChange::default()
         };
-        let (directory, account) = (self.directory(), self.world.account);
-        directory.update_contact(account, id, change).await.unwrap();
+        let (contacts, account) = (self.contacts(), self.world.account);
+        contacts.update(account, id, change).await.unwrap();
     }
 
     async fn regroup(&self, id: ContactId, how: Membership, group: i64) {
-        let (directory, account) = (self.directory(), self.world.account);
-        directory
-            .change_members(account, group, vec![id], how)
+        let (contacts, account) = (self.contacts(), self.world.account);
+        contacts
+            .change_each(account, Action::Group(how, group), vec![id])
             .await
             .unwrap();
     }
 
     async fn name_group(&self, id: i64, name: &str) {
-        let (directory, account) = (self.directory(), self.world.account);
-        directory
-            .name_contact_group(account, Some(id), name.to_owned())
+        let (contacts, account) = (self.contacts(), self.world.account);
+        contacts
+            .name_group(account, Some(id), name.to_owned())
             .await
             .unwrap();
     }
@@ -79,9 +77,7 @@ impl Site {
     /// Returns each person who is a contact with their groups, such as `3 in {1, 2}`.
     async fn members(&self) -> Vec<String> {
         let phones = (0..10).map(number).collect();
-        let found = self
-            .directory()
-            .contacts_by_phone(self.world.account, phones);
+        let found = self.contacts().by_phone(self.world.account, phones);
         let all = (0..10)
             .zip(found.await.unwrap())
             .filter_map(|(person, contact)| {
@@ -95,7 +91,7 @@ impl Site {
 #[tokio::test(start_paused = true)]
 async fn changes_of_both_stores_are_kept() {
     let mut site = Site::new().await;
-    let (ids, _) = club(site.directory(), site.world.account, 3).await;
+    let (ids, _) = club(site.contacts(), site.world.account, 3).await;
     site.back_up().await;
     site.delete(ids[0]).await;
     site.regroup(ids[1], Membership::Join, 6).await;
@@ -116,7 +112,7 @@ async fn changes_of_both_stores_are_kept() {
         site.members().await,
         ["1 in {6, 7}", "3 in {5}", "4 in {6, 7}"]
     );
-    let groups = site.directory().contact_groups(site.world.account).await;
+    let groups = site.contacts().groups(site.world.account).await;
     let names = Vec::from_iter(groups.unwrap().into_iter().map(|group| group.name));
     assert_eq!(names, ["Gold", "Gold (6)"]);
 }
@@ -182,9 +178,9 @@ async fn columns_of_both_stores_are_merged_one_by_one() {
     site.carry_over().await;
     site.carry_over_and_release().await;
 
-    let (directory, account) = (site.directory(), site.world.account);
-    let found = directory
-        .contacts_by_phone(account, vec![number(0), number(1)])
+    let (contacts, account) = (site.contacts(), site.world.account);
+    let found = contacts
+        .by_phone(account, vec![number(0), number(1)])
         .await
         .unwrap();
     let cells = |at: usize| Vec::from_iter(found[at].as_ref().unwrap().cells());
@@ -194,7 +190,7 @@ async fn columns_of_both_stores_are_merged_one_by_one() {
     );
     assert_eq!(cells(1), [("A", "new"), ("G", "old")]);
     assert_eq!(
-        directory.contact_columns(account).await.unwrap(),
+        contacts.columns(account).await.unwrap(),
         ["A", "B", "C", "F", "G"]
     );
 }

@@ -1,17 +1,17 @@
 //! Tests of work on many contacts: its requests to the store, and scans in steps.
 
-use zajil_actors::directory::{Membership, NewContact};
+use zajil_model::contact::{Action, Membership, NewContact};
 use zajil_storage::{RowKey, RowStore as _, RowWrite, Table};
 
 use super::shop::{Shop, row};
 
 impl Shop {
-    /// Returns the writes and the reads.
+    /// Returns the appends and the reads.
     async fn cost<T, E>(&self, work: impl Future<Output = Result<T, E>>) -> (usize, usize) {
-        let (writes, reads) = (self.faults.row_writes(), self.faults.read_cost());
+        let (writes, reads) = (self.faults.appends(), self.faults.read_cost());
         assert!(work.await.is_ok());
         (
-            self.faults.row_writes() - writes,
+            self.faults.appends() - writes,
             self.faults.read_cost() - reads,
         )
     }
@@ -20,7 +20,7 @@ impl Shop {
 #[tokio::test(start_paused = true)]
 async fn thousand_contacts_change_in_one_write() {
     let shop = Shop::indexed().await;
-    let (directory, account) = (&shop.directory, shop.account);
+    let (contacts, account) = (&shop.contacts, shop.account);
     let rows = |city| (0..1_000).map(|n| row(n, &[("City", city)])).collect();
     shop.store(vec![row(0, &[("City", "Abha")])]).await.unwrap();
 
@@ -29,22 +29,22 @@ async fn thousand_contacts_change_in_one_write() {
     let (writes, reads) = shop.cost(shop.store(rows("Abha"))).await;
     assert!(writes == 0 && reads < 2_050, "{writes}, {reads}");
     assert_eq!(shop.cost(shop.store(rows("Jeddah"))).await.0, 1);
-    assert_eq!(shop.cost(directory.contact_columns(account)).await, (0, 2));
+    assert_eq!(shop.cost(contacts.columns(account)).await, (0, 2));
 
     let all = shop.page(None, 0, 1_000).await.items;
     let ids = |count| all[..count].iter().map(|contact| contact.id).collect();
     for (count, membership) in [(900, Membership::Join), (300, Membership::Leave)] {
-        let change = directory.change_members(account, 2, ids(count), membership);
+        let change = contacts.change_each(account, Action::Group(membership, 2), ids(count));
         assert_eq!(shop.cost(change).await.0, 1);
     }
     assert_eq!(
-        shop.cost(directory.delete_contacts(account, ids(700)))
+        shop.cost(contacts.change_each(account, Action::Delete, ids(700)))
             .await
             .0,
         1
     );
     assert_eq!((shop.size(1).await, shop.size(2).await), (300, 200));
-    assert_eq!(directory.contact_count(account).await, Ok(300));
+    assert_eq!(contacts.count(account).await, Ok(300));
 }
 
 #[tokio::test(start_paused = true)]
@@ -68,13 +68,13 @@ async fn concurrent_deletions_count_each_contact_once() {
 
         let deletions = [&all[..40], &all[10..50]].map(|some| {
             let twice = some.iter().chain(some).map(|contact| contact.id);
-            shop.directory
-                .delete_contacts(shop.account, twice.collect())
+            shop.contacts
+                .change_each(shop.account, Action::Delete, twice.collect())
         });
         let counts = zajil_tasks::try_join_all(deletions).await.unwrap();
 
         assert_eq!((counts[0] + counts[1], shop.size(1).await), (50, 10));
-        assert_eq!(shop.directory.contact_count(shop.account).await, Ok(10));
+        assert_eq!(shop.contacts.count(shop.account).await, Ok(10));
     }
 }
 
@@ -103,11 +103,7 @@ async fn resumed_scans_return_each_contact_once() {
     let spread = RowWrite::put(RowKey::new(Table::Meta, spread, []), Vec::new());
     shop.faults.write(vec![spread]).await.unwrap();
     shop.import(1_100..4_500, 2).await.unwrap();
-    let mut whole = shop
-        .directory
-        .scan_contacts(shop.account, None, None)
-        .await
-        .unwrap();
+    let mut whole = shop.contacts.scan(shop.account, None, None).await.unwrap();
     let all = whole.next_page(9_999).await.unwrap();
     assert!(all.len() == 4_500 && all.is_sorted_by(|newer, older| newer.id > older.id));
     // A page reads only a few rows of each partition at a time.
@@ -116,9 +112,7 @@ async fn resumed_scans_return_each_contact_once() {
     for (group, expected, rows) in [(1, &all[3_400..], 1_100), (2, &all[..3_400], 4_500)] {
         let (mut found, mut position, mut read) = (Vec::new(), None, 0);
         loop {
-            let scan = shop
-                .directory
-                .scan_contacts(shop.account, Some(group), position);
+            let scan = shop.contacts.scan(shop.account, Some(group), position);
             let mut scan = scan.await.unwrap();
             let Some(page) = scan.next().await.unwrap() else {
                 break;

@@ -4,19 +4,20 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::directory::{
-    Contact, ContactFilter, Directory, DirectoryError, ImportOptions, ImportOutcome, NewContact,
-    Page, PageRequest,
-};
+use zajil_actors::contacts::{ContactError, ContactFilter, Contacts, Mode};
+use zajil_actors::directory::{Page, PageRequest};
+use zajil_actors::runtime::EngineError;
 use zajil_model::column::Columns;
+use zajil_model::contact::import::{ImportOptions, RowOutcome};
+use zajil_model::contact::{Contact, NewContact};
 use zajil_model::id::AccountId;
 use zajil_storage::RowKey;
 
-use crate::records::support::{Node, channels, phone};
+use crate::records::support::{Node, phone};
 use crate::support::faulty_store::FaultyStore;
 
 pub(super) struct Shop {
-    pub(super) directory: Directory,
+    pub(super) contacts: Contacts,
     pub(super) account: AccountId,
     pub(super) faults: Arc<FaultyStore>,
 }
@@ -30,11 +31,10 @@ impl Shop {
 
     pub(super) fn of(node: Node, account: AccountId) -> Self {
         let faults = Arc::new(FaultyStore::over(node.store.clone()));
-        faults.delay_write_starts(Duration::from_millis(1));
-        let (store, clock) = (faults.clone(), node.as_clock());
-        let directory = Directory::new(store, clock, node.ids, node.tracker, channels(), None);
+        faults.delay_row_reads(Duration::from_millis(1));
+        let contacts = Node::on(faults.clone(), node.clock).contacts;
         Self {
-            directory,
+            contacts,
             account,
             faults,
         }
@@ -42,8 +42,12 @@ impl Shop {
 
     pub(super) async fn indexed() -> Self {
         let shop = Self::new().await;
-        shop.directory.index_groups().await.unwrap();
+        shop.recount().await.unwrap();
         shop
+    }
+
+    pub(super) async fn recount(&self) -> Result<bool, EngineError> {
+        self.contacts.recount(&[self.account]).await
     }
 
     pub(super) async fn on_database() -> Self {
@@ -60,7 +64,7 @@ impl Shop {
         &self,
         people: Range<u64>,
         group: i64,
-    ) -> Result<Vec<ImportOutcome>, DirectoryError> {
+    ) -> Result<Vec<RowOutcome>, ContactError> {
         let member = |person| NewContact {
             group_id: Some(group),
             ..row(person, &[])
@@ -71,19 +75,17 @@ impl Shop {
     pub(super) async fn store(
         &self,
         rows: Vec<NewContact>,
-    ) -> Result<Vec<ImportOutcome>, DirectoryError> {
-        let mut import = self
-            .directory
-            .import_contacts(self.account, ImportOptions::default());
+    ) -> Result<Vec<RowOutcome>, ContactError> {
+        let mut import =
+            self.contacts
+                .import_rows(self.account, ImportOptions::default(), Mode::Store);
         import
-            .store(rows.into_iter().map(Into::into).collect())
+            .import(rows.into_iter().map(Into::into).collect())
             .await
     }
 
     pub(super) async fn contact(&self, person: u64) -> Contact {
-        let found = self
-            .directory
-            .contacts_by_phone(self.account, vec![phone(person)]);
+        let found = self.contacts.by_phone(self.account, vec![phone(person)]);
         found.await.unwrap().remove(0).unwrap()
     }
 
@@ -100,8 +102,8 @@ impl Shop {
             },
             PageRequest { skip, limit },
         );
-        self.directory
-            .contacts(self.account, &filter, None, page)
+        self.contacts
+            .page(self.account, &filter, None, page)
             .await
             .unwrap()
     }
@@ -112,7 +114,7 @@ impl Shop {
         expected.retain(|contact| contact.is_in(group));
         assert_eq!(self.page(Some(group), 0, 9_999).await.items, expected);
         let sizes = self
-            .directory
+            .contacts
             .group_sizes(self.account, vec![group])
             .await
             .unwrap();

@@ -43,6 +43,10 @@ impl RowStore for FaultyStore {
         !*self.is_database.lock()
     }
 
+    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+        Ok(!self.has_open_writes.load(Ordering::Relaxed))
+    }
+
     fn disk_pressure(&self) -> zajil_storage::DiskPressure {
         *self.disk_pressure.lock()
     }
@@ -172,6 +176,19 @@ impl MessageLog for FaultyStore {
             && self.blocks_next_accept.swap(false, Ordering::Relaxed)
         {
             std::thread::sleep(ACCEPT_BLOCK_TIME);
+        }
+        if let Some(left) = &mut *self.appends_left.lock() {
+            let Some(fewer) = left.checked_sub(1) else {
+                return done(Err(StoreError::Overloaded));
+            };
+            *left = fewer;
+        }
+        if let Some(is_discarded) = *self.discarded_rows.lock() {
+            for entry in &mut append.entries {
+                if let Entry::Rows(rows) = entry {
+                    rows.retain(|row| !is_discarded(&row.key));
+                }
+            }
         }
         self.note_contents(&append);
         if *self.unresponsive_shard.lock() == Some(append.shard) {

@@ -144,7 +144,7 @@ impl Business {
         let account = self.account;
         let contacts = self.persist("read contacts", |engine| {
             let person = [person.clone()];
-            async move { engine.directory().contacts_of(account, &person).await }
+            async move { engine.contacts().of_person(account, &person).await }
         })?;
         let last = self.campaign.meta.last_submission_to(person);
         if last > Some(erased_at) || !own.is_empty() || !contacts.is_empty() {

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchError, ChosenTemplate, NewBatch, NewRow};
-use zajil_actors::directory::NewContact;
 use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::NewEndpoint;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::column::Columns;
+use zajil_model::contact::NewContact;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -152,7 +152,7 @@ async fn create_drafts(
             columns: Columns::default(),
             group_id: Some(GROUP),
         };
-        engine.directory().create_contact(account, new)
+        engine.contacts().create(account, new)
     };
     try_join_all((0..CONTACTS).map(create_contact)).await?;
     let group = Audience {

@@ -10,7 +10,7 @@ use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::shard_group::ShardGroup;
 use zajil_storage::{
     ChangeFeed as _, Entry, FeedQuery, FeedStream, MessageLog as _, RowKey, RowStore as _,
-    RowWrite, Table,
+    RowWrite, Store as _, Table,
 };
 
 use super::*;
@@ -48,6 +48,7 @@ fn groups_and_singles_move_without_loss() {
         late_chunk_revives_nothing(&stores, whole(10)).await;
         only_shards_with_work_are_loaded(&stores, whole(11)).await;
         crash_moves_no_timestamp_ahead(&keyspace, whole(12)).await;
+        appends_replace_conditional_writes(&keyspace, whole(13)).await;
     });
 }
 
@@ -274,6 +275,36 @@ async fn slow_clock_overwrites_rows(keyspace: &TestKeyspace, old: &CqlStore, gro
     for value in ["2 after a release", "1 after a crash"] {
         let behind = keyspace.store_behind(Duration::from_secs(3_600)).await;
         put(&behind, value).await;
+    }
+}
+
+/// The clocks of all owners are two minutes behind that of the database. The first owner releases
+/// the group, and the second one dies.
+async fn appends_replace_conditional_writes(keyspace: &TestKeyspace, group: ShardGroup) {
+    let write = |value: &str| RowWrite::put(RowKey::new(Table::Contacts, [1], [2]), value.into());
+    let first = keyspace.store().await;
+    first.write(vec![write("4 conditional")]).await.unwrap();
+    let latest = first.latest_clock().await.unwrap().unwrap();
+    let ahead = latest.since(keyspace.clock.now());
+    keyspace.clock.later(ahead);
+    let behind = keyspace.clock.now().since(latest) + Duration::from_secs(120);
+
+    for (turn, value) in ["3 first", "2 after a release", "1 after a crash"]
+        .iter()
+        .enumerate()
+    {
+        let store = keyspace.store_behind(behind).await;
+        store.write_after(latest);
+        let epoch = open(&store, group).await.epoch;
+        // An owner with more writes than the next one has higher timestamps.
+        for _ in turn..3 {
+            let rows = vec![Entry::Rows(vec![write(value)])];
+            append(&store, group.first(), rows).await.unwrap();
+        }
+        assert!(is_stored(&store, write(value)).await, "{value}");
+        if turn == 0 {
+            store.close_shard(group.first(), epoch).await.unwrap();
+        }
     }
 }
 

@@ -46,9 +46,9 @@ async fn users(db: &CqlDatabase) -> Vec<[u8; 2]> {
     assert_eq!(list(2, false).await.unwrap(), all[..2]);
     let last = Vec::from_iter(all.iter().rev().take(3).cloned());
     assert_eq!(list(3, true).await.unwrap(), last);
-    let sorts = [1, 2, 3, 4].map(|number| vec![number]);
-    let named = row_table::rows_at(db, Table::Users, b"account", &sorts).await;
-    assert_eq!(named.unwrap(), all);
+    let named = row_table::values(db, &[1, 2, 3, 4].map(user)).await;
+    let values = named.unwrap().into_iter().flatten();
+    assert!(values.eq(all.iter().map(|row| row.value.clone())));
     let many = row_table::rows_of_many(db, &[user(0)], Wanted::Behind, 2).await;
     assert_eq!(many.unwrap(), [&all[..2]]);
     let mut scanned = row_table::scan_page(db, None).await.unwrap().rows;

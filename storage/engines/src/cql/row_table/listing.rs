@@ -25,10 +25,6 @@ pub(super) const MAX_SORT_KEY: usize = 64;
 /// Maximum initial page size of a listing.
 const INITIAL_PAGE_SIZE: usize = 256;
 
-/// Maximum number of sort keys that a request names. ScyllaDB refuses more by default
-/// (`max_clustering_key_restrictions_per_query`).
-const MAX_NAMED_ROWS: usize = 100;
-
 /// Rows of a partition, while they are read.
 struct Listing<'a> {
     db: &'a CqlDatabase,
@@ -73,30 +69,6 @@ impl Listing<'_> {
         }
         Ok(self.rows)
     }
-}
-
-pub(in crate::cql) async fn rows_at(
-    db: &CqlDatabase,
-    table: Table,
-    partition: &[u8],
-    sorts: &[Vec<u8>],
-) -> Result<Vec<Row>, StoreError> {
-    let mut listing = Listing {
-        db,
-        table,
-        partition,
-        limit: usize::MAX,
-        rows: Vec::new(),
-        locked: Vec::new(),
-    };
-    for sorts in sorts.chunks(MAX_NAMED_ROWS) {
-        let read = listing.read(
-            &db.statements.row_reads.get_many,
-            (table as i8, partition, sorts),
-        );
-        read.await.map_err(|failed| failed.of("read rows"))?;
-    }
-    listing.into_rows(false).await
 }
 
 pub(in crate::cql) async fn rows(

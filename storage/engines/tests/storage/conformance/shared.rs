@@ -310,15 +310,14 @@ fn named_rows_are_read_together() {
             .await
             .unwrap();
 
-        let sorts = (0..250).map(|sort| vec![sort]).collect();
-        let rows = two
-            .second
-            .rows_at(Table::People, b"pages", sorts)
-            .await
-            .unwrap();
+        let key = |partition: &str, sort: u8| RowKey::new(Table::People, partition, [sort]);
+        let mut keys = Vec::from_iter((0..250).rev().map(|sort| key("pages", sort)));
+        keys.extend([key("other", 2), key("pages", 2)]);
+        let values = two.second.values(keys.iter().collect()).await.unwrap();
 
-        let values: Vec<_> = rows.iter().map(|row| row.value[0]).collect();
-        assert_eq!(values, Vec::from_iter((0..250).step_by(2)));
+        let stored = |key: &RowKey| key.partition == b"pages" && key.sort[0].is_multiple_of(2);
+        let expected = keys.iter().map(|key| stored(key).then(|| key.sort.clone()));
+        assert_eq!(values, Vec::from_iter(expected));
     });
 }
 

@@ -1,0 +1,117 @@
+//! Finds contacts by their ids and phone numbers, and counts them.
+
+use std::collections::BTreeSet;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_model::address::Address;
+use zajil_model::contact::recount::COUNT_PARTS;
+use zajil_model::contact::{Contact, notations};
+use zajil_model::id::{AccountId, ContactId};
+use zajil_model::phone::Phone;
+use zajil_storage::StoreError;
+use zajil_tasks::boxed;
+
+use crate::rows::{COUNTS, partitions, phone_owners};
+use crate::scan::DENSE;
+use crate::{Contacts, SEARCH_ROWS};
+
+impl Contacts {
+    #[boxed]
+    pub async fn get(
+        &self,
+        account: AccountId,
+        id: ContactId,
+    ) -> Result<Option<Contact>, StoreError> {
+        Ok(self.by_id(account, &[id]).await?.pop().flatten())
+    }
+
+    #[boxed]
+    pub async fn by_id(
+        &self,
+        account: AccountId,
+        ids: &[ContactId],
+    ) -> Result<Vec<Option<Contact>>, StoreError> {
+        partitions::get(self.store(), account, ids).await
+    }
+
+    /// Finds a Mexican or Brazilian number in both notations.
+    #[boxed]
+    pub async fn by_phone(
+        &self,
+        account: AccountId,
+        phones: Vec<Phone>,
+    ) -> Result<Vec<Option<Contact>>, StoreError> {
+        let all = Vec::from_iter(phones.iter().copied().flat_map(notations));
+        let found = self.with_phones(account, &all).await?;
+        let found = FxHashMap::from_iter(found.iter().map(|contact| (contact.phone, contact)));
+        let contact = |phone| notations(phone).find_map(|phone| found.get(&phone).copied());
+        Ok(phones
+            .into_iter()
+            .map(|phone| contact(phone).cloned())
+            .collect())
+    }
+
+    /// Returns the contacts of a person, in every notation of their numbers.
+    #[boxed]
+    pub async fn of_person(
+        &self,
+        account: AccountId,
+        person: &[Address],
+    ) -> Result<Vec<Contact>, StoreError> {
+        let spellings = person.iter().flat_map(Address::opt_out_spellings);
+        let phones: BTreeSet<Phone> = spellings.filter_map(|address| address.phone()).collect();
+        self.with_phones(account, &Vec::from_iter(phones)).await
+    }
+
+    /// Returns those of the numbers that no contact has. For a large share of the contacts, one
+    /// pass over all of them is cheaper than looking each number up.
+    #[boxed]
+    pub async fn phones_without_contact(
+        &self,
+        account: AccountId,
+        mut phones: FxHashSet<Phone>,
+    ) -> Result<FxHashSet<Phone>, StoreError> {
+        if phones.is_empty() {
+            return Ok(phones);
+        }
+        if phones.len() as u64 * DENSE < self.count(account).await? {
+            for page in Vec::from_iter(phones.clone()).chunks(SEARCH_ROWS) {
+                let all = Vec::from_iter(page.iter().copied().flat_map(notations));
+                let owners = phone_owners(self.store(), account, &all).await?;
+                for (phone, _) in all.iter().zip(owners).filter(|(_, id)| id.is_some()) {
+                    for notation in notations(*phone) {
+                        phones.remove(&notation);
+                    }
+                }
+            }
+        } else {
+            let mut all = partitions::all(self.store(), account, None, SEARCH_ROWS).await?;
+            while let Some((_, contact)) = all.next().await? {
+                phones.remove(&contact.phone);
+            }
+        }
+        Ok(phones)
+    }
+
+    #[boxed]
+    pub async fn count(&self, account: AccountId) -> Result<u64, StoreError> {
+        let rows = COUNTS.scan(account).next(self.store(), COUNT_PARTS).await?;
+        let counts = rows.iter().flatten().filter_map(|row| row.value().ok());
+        Ok(counts.sum())
+    }
+
+    /// Returns the contacts that have one of these numbers in exactly this notation.
+    async fn with_phones(
+        &self,
+        account: AccountId,
+        phones: &[Phone],
+    ) -> Result<Vec<Contact>, StoreError> {
+        let owners = phone_owners(self.store(), account, phones).await?;
+        let named = phones.iter().zip(owners);
+        let (phones, ids): (Vec<&Phone>, Vec<_>) =
+            named.filter_map(|(phone, id)| Some((phone, id?))).unzip();
+        let contacts = self.by_id(account, &ids).await?.into_iter().zip(phones);
+        let confirmed = contacts.map(|(contact, phone)| contact.filter(|own| own.phone == *phone));
+        Ok(confirmed.flatten().collect())
+    }
+}

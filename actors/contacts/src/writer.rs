@@ -1,0 +1,161 @@
+//! The one writer of an account's contacts.
+//!
+//! Any node submits [`Job`]s to the owner of the account's shard. The owner works in turns: it reads
+//! what the jobs of a turn need, decides, and appends the resulting rows to its log. An append is
+//! atomic, the next owner completes it, and it succeeds only in the epoch in which the turn has
+//! read. So the rows need no conditions, and nothing is ever rolled back.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{CALL_RETRY_DELAY, CALL_TIMEOUT, owner_request};
+use zajil_model::contact::{BlockLimits, Change, Done};
+use zajil_model::id::AccountId;
+use zajil_model::problem::{self, Problem};
+use zajil_storage::transfer::ExportedRow;
+use zajil_storage::{Row, RowKey, RowWrite, StoreError};
+
+use crate::Contacts;
+use crate::earlier::Way;
+
+mod account_rows;
+mod load;
+mod queue;
+mod turn;
+mod writes;
+
+pub(crate) use account_rows::AccountRows;
+pub(crate) use queue::Queues;
+
+/// The embedded store syncs once for a block, so large blocks are quick. A MiB delays the messages
+/// in the same log by a few milliseconds.
+const EMBEDDED_LIMITS: Limits = Limits {
+    items: 1_024,
+    block: BlockLimits {
+        rows: 16_384,
+        bytes: 1 << 20,
+    },
+};
+
+/// Messages in the same log wait until a database has written a block. Most rows of a block have
+/// partitions of their own, and these take a server about 30 ms of CPU time.
+const DATABASE_LIMITS: Limits = Limits {
+    items: 128,
+    block: BlockLimits {
+        rows: 384,
+        bytes: 256 << 10,
+    },
+};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Job {
+    /// The row is deleted in the same step, if the change applies.
+    Change(Change, Option<Key>),
+    DeleteRows(Vec<Key>),
+    /// One step of the search for unused names of columns.
+    SearchHolders,
+    /// One step of the [recount](crate::earlier::recount).
+    Recount,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Answer {
+    pub(crate) done: Result<Done, Problem>,
+    /// Whether a job of several steps has to be submitted again.
+    pub(crate) has_more: bool,
+}
+
+/// The key of a row on its way to the writer.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Key(ExportedRow);
+
+/// What a job other than a change stores in one turn.
+#[derive(Default)]
+pub(crate) struct Step {
+    pub(crate) writes: Vec<RowWrite>,
+    pub(crate) has_more: bool,
+}
+
+/// What one turn takes at most.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limits {
+    /// Rows of an import, contacts of a change, or single changes.
+    pub(crate) items: usize,
+    pub(crate) block: BlockLimits,
+}
+
+owner_request!(
+    /// Asks the writer of an account's contacts to carry out a job.
+    pub struct WriteContacts {
+        account: AccountId,
+        job: Job,
+    }
+
+    // A repetition would find its own contact, and call the number taken.
+    #[number(400)]
+    #[retry(Never)]
+    #[traffic(Bulk)]
+    #[redirect(Err(EngineError::Store(StoreError::NotOpen(_) | StoreError::Fenced { .. })))]
+    async fn execute(self, contacts: &Contacts) -> Result<Answer, EngineError> {
+        contacts.enqueue(self.account, self.job).await
+    }
+);
+
+impl Contacts {
+    /// Waits for a writer for up to [`CALL_TIMEOUT`], and returns its answer.
+    pub(crate) async fn submit(&self, account: AccountId, job: Job) -> Result<Answer, EngineError> {
+        let (node, until) = (&self.0.node, Instant::now() + CALL_TIMEOUT);
+        loop {
+            let reason = match self.way().await? {
+                Way::Owner => {
+                    let request = WriteContacts { account, job };
+                    let router = &node.shard_router;
+                    return router.execute(account.shard(), request, self).await?;
+                }
+                Way::Conditional => match self.enqueue(account, job.clone()).await {
+                    Err(EngineError::Store(StoreError::Overloaded | StoreError::NotOpen(_))) => {
+                        problem::too_many_changes()
+                    }
+                    answer => return answer,
+                },
+                Way::Switching => problem::contacts_switching(),
+            };
+            if Instant::now() >= until {
+                return Err(EngineError::Unavailable(reason));
+            }
+            sleep(Duration::mul_f64(
+                CALL_RETRY_DELAY,
+                1.0 + 3.0 * node.chance(),
+            ))
+            .await;
+        }
+    }
+
+    pub(crate) fn limits(&self) -> Limits {
+        let limits = if self.store().writes_partitions_at_once() {
+            EMBEDDED_LIMITS
+        } else {
+            DATABASE_LIMITS
+        };
+        if self.has_one_writer() {
+            return limits;
+        }
+        // A conditional write of several contacts would time out.
+        Limits { items: 1, ..limits }
+    }
+}
+
+impl From<RowKey> for Key {
+    fn from(key: RowKey) -> Self {
+        let value = Vec::new();
+        Self(ExportedRow::new(Row { key, value }))
+    }
+}
+
+impl Key {
+    fn deletion(self) -> Option<RowWrite> {
+        self.0.row().map(|row| RowWrite::delete(row.key))
+    }
+}

@@ -1,0 +1,76 @@
+//! Reads the contacts and phone numbers that some changes need into a block.
+
+use rustc_hash::FxHashMap;
+use zajil_model::contact::{Block, Change, Contact, notations};
+use zajil_model::id::{AccountId, ContactId};
+use zajil_model::phone::Phone;
+use zajil_storage::StoreError;
+use zajil_tasks::boxed;
+
+use crate::Contacts;
+use crate::rows::{Stored, left_out, partitions, phone_owners};
+
+pub(crate) struct Loaded {
+    /// Where the contacts are stored.
+    pub(super) rows: FxHashMap<ContactId, Stored<Contact>>,
+    /// See [`Block::has_stray_phone`].
+    pub(super) has_stray_phone: bool,
+}
+
+impl Contacts {
+    #[boxed]
+    pub(crate) async fn load(
+        &self,
+        account: AccountId,
+        changes: &[&Change],
+        block: &mut Block,
+    ) -> Result<Loaded, StoreError> {
+        let phones = changes.iter().flat_map(|change| change.phones());
+        let phones = Vec::from_iter(phones.flat_map(notations));
+        let mut ids = self.load_phones(account, &phones, block).await?;
+        ids.extend(changes.iter().flat_map(|change| change.ids()));
+        ids.sort_unstable();
+        ids.dedup();
+        let mut rows = FxHashMap::default();
+        let found = partitions::find(self.store(), account, &ids).await?;
+        for stored in found.into_iter().flatten() {
+            if let Some(contact) = stored.value()? {
+                rows.insert(contact.id, stored);
+                block.learn_contact(contact);
+            }
+        }
+        let has_stray_phone = block.has_stray_phone();
+        let freeing = changes.iter().filter(|change| change.may_free_phones());
+        let contacts = freeing.flat_map(|change| change.ids());
+        let phones = Vec::from_iter(contacts.filter_map(|id| Some(block.contact(id)?.phone)));
+        self.load_phones(account, &phones, block).await?;
+        for change in changes {
+            if let Change::Import(options, _) = change {
+                let mut strangers = change.phones();
+                strangers.retain(|phone| block.contact_of(*phone).is_none());
+                let (import, today) = ((account, options.import), self.0.node.clock.now().day());
+                left_out::load(self.store(), import, &strangers, today, block).await?;
+            }
+        }
+        Ok(Loaded {
+            rows,
+            has_stray_phone,
+        })
+    }
+
+    /// Returns the ids of the contacts that the phone numbers name.
+    async fn load_phones(
+        &self,
+        account: AccountId,
+        phones: &[Phone],
+        block: &mut Block,
+    ) -> Result<Vec<ContactId>, StoreError> {
+        let owners = phone_owners(self.store(), account, phones).await?;
+        for (phone, id) in phones.iter().zip(&owners) {
+            if let Some(id) = id {
+                block.learn_phone(*phone, *id);
+            }
+        }
+        Ok(owners.into_iter().flatten().collect())
+    }
+}

@@ -1,0 +1,125 @@
+//! One turn of the writer: it reads, decides, and stores the result in one step.
+
+use zajil_actors_runtime::EngineError;
+use zajil_model::contact::{Block, Change, Done, NewIds};
+use zajil_model::id::{AccountId, Epoch};
+use zajil_storage::{Entry, RowWrite, StoreError};
+use zajil_tasks::boxed;
+
+use super::{AccountRows, Answer, Job, Key, Step, writes};
+use crate::Contacts;
+use crate::earlier::{self, Way};
+
+impl Contacts {
+    /// `jobs` are changes, or one job of another kind. Returns an answer for each.
+    #[boxed]
+    pub(super) async fn run_turn(
+        &self,
+        account: AccountId,
+        jobs: Vec<Job>,
+    ) -> Result<Vec<Answer>, EngineError> {
+        let epoch = match self.way().await? {
+            Way::Owner => Some(self.0.node.open_epoch(account.shard()).await?),
+            Way::Conditional => None,
+            Way::Switching => return Err(StoreError::NotOpen(account.shard()).into()),
+        };
+        let (mut changes, mut step) = (Vec::new(), Step::default());
+        for job in jobs {
+            match job {
+                Job::Change(change, note) => changes.push((change, note)),
+                Job::DeleteRows(keys) => {
+                    step.writes = keys.into_iter().filter_map(Key::deletion).collect();
+                }
+                Job::SearchHolders => step = self.search_step(account).await?,
+                Job::Recount => step = self.recount_step(account).await?,
+            }
+        }
+        let (writes, answers) = if changes.is_empty() {
+            let (done, has_more) = (Ok(Done::default()), step.has_more);
+            (step.writes, vec![Answer { done, has_more }])
+        } else {
+            self.decide(account, changes, epoch.is_some()).await?
+        };
+        match epoch {
+            Some(epoch) => self.append(account, epoch, writes).await?,
+            None => self.write_conditionally(account, writes).await?,
+        }
+        Ok(answers)
+    }
+
+    async fn decide(
+        &self,
+        account: AccountId,
+        changes: Vec<(Change, Option<Key>)>,
+        is_owner: bool,
+    ) -> Result<(Vec<RowWrite>, Vec<Answer>), EngineError> {
+        let (store, now) = (self.store(), self.0.node.clock.now());
+        let mut block = Block::new(now, self.limits().block);
+        let all = Vec::from_iter(changes.iter().map(|(change, _)| change));
+        let (mut own, loaded) = tokio::try_join!(
+            AccountRows::read(store, account, &all),
+            self.load(account, &all, &mut block)
+        )?;
+        if loaded.has_stray_phone && !is_owner {
+            return Err(StoreError::Overloaded.into());
+        }
+        own.lend_names(&mut block);
+        let needed = block.ids_needed(&all) as u64;
+        if needed > 0 {
+            block.new_ids = self.new_ids(account, needed, is_owner).await?;
+            own.spread(store, now).await?;
+        }
+        let (mut answers, mut notes) = (Vec::new(), Vec::new());
+        for (change, note) in changes {
+            let (done, has_more) = (block.apply(change), false);
+            let has_applied = done.as_ref().is_ok_and(|done| done.changed > 0);
+            notes.extend(note.filter(|_| has_applied).and_then(Key::deletion));
+            answers.push(Answer { done, has_more });
+        }
+        let mut writes = writes::of_block(store, &block, loaded.rows, own, now).await?;
+        writes.extend(notes);
+        if !is_owner {
+            writes.extend(earlier::notation_guards(account, &block));
+        }
+        Ok((writes, answers))
+    }
+
+    /// The clock of the account's shard goes from owner to owner, so newer contacts have higher ids.
+    async fn new_ids(
+        &self,
+        account: AccountId,
+        count: u64,
+        is_owner: bool,
+    ) -> Result<NewIds, StoreError> {
+        let (node, shard) = (&self.0.node, account.shard());
+        let (next, shard) = match (is_owner, node.ownership.is_alone()) {
+            (true, false) => (node.clocks.allocate(shard, count).await?.0, shard),
+            (true, true) => node.clocks.allocate_for_rows(count).await?,
+            // Such a turn has one item.
+            (false, _) => node.ids().allocate().await?,
+        };
+        Ok(NewIds { next, shard })
+    }
+
+    /// Also a turn that changes nothing is confirmed only if no other owner can have written yet.
+    async fn append(
+        &self,
+        account: AccountId,
+        epoch: Epoch,
+        writes: Vec<RowWrite>,
+    ) -> Result<(), EngineError> {
+        let (node, shard) = (&self.0.node, account.shard());
+        if !writes.is_empty() {
+            return node.append(shard, epoch, vec![Entry::Rows(writes)]).await;
+        }
+        node.store.check_shard(shard, epoch)?;
+        if node
+            .ownership
+            .may_answer_for(shard, epoch, node.clock.mono())
+        {
+            Ok(())
+        } else {
+            Err(StoreError::NotOpen(shard).into())
+        }
+    }
+}

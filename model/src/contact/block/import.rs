@@ -1,0 +1,67 @@
+//! Applies the rows of an import to a block.
+
+use super::{Block, Tracked, set};
+use crate::contact::import::{ImportOptions, ImportRow, RowOutcome};
+use crate::contact::{Change, Done};
+use crate::id::ContactId;
+use crate::problem::Problem;
+
+impl Block {
+    pub(super) fn import(
+        &mut self,
+        options: ImportOptions,
+        rows: Vec<ImportRow>,
+    ) -> Result<Done, Problem> {
+        rows.iter().try_for_each(|row| row.contact.check())?;
+        let columns = Vec::from_iter(rows.iter().map(|row| &row.contact.columns));
+        let admission = self.names.admit(&columns);
+        let (mut rows, mut done, mut ids) = (rows.into_iter(), Done::default(), Vec::new());
+        while !self.is_full()
+            && let Some(mut row) = rows.next()
+        {
+            let refused = admission.apply(&mut row.contact.columns);
+            let (id, mut outcome) = self.import_row(options, row);
+            if id.is_some() {
+                outcome.dropped_columns.splice(..0, refused);
+            }
+            ids.push(id);
+            done.rows.push(outcome);
+        }
+        let used = admission.used.iter();
+        let holders = used.filter_map(|(name, row)| Some((name.as_str(), *ids.get(*row)?)));
+        self.names.note(&Vec::from_iter(holders));
+        done.rest = (rows.len() > 0).then(|| Change::Import(options, rows.collect()));
+        Ok(done)
+    }
+
+    /// Returns no id for a row that has found no contact, and may not create one.
+    fn import_row(
+        &mut self,
+        options: ImportOptions,
+        mut row: ImportRow,
+    ) -> (Option<ContactId>, RowOutcome) {
+        let known = self.contact_of(row.contact.phone).cloned();
+        let is_new = known.is_none();
+        if is_new {
+            let person = (options.import, row.contact.phone.duplicate_key());
+            if let Some(refusals) = self.left_out.get(&person).and_then(Tracked::current) {
+                row.answers.include(refusals);
+            }
+            if !row.creates {
+                // An opt-out remembers the other refusals for the person's later rows.
+                if row.answers.refusals() != row.answers.opt_outs() {
+                    self.rows += 1;
+                    set(&mut self.left_out, person, Some(row.answers.refusals()));
+                }
+                return (None, RowOutcome::default());
+            }
+        }
+        let mut contact = known.unwrap_or_else(|| {
+            let id = self.new_id();
+            row.contact.without_columns(id, self.now)
+        });
+        let (id, outcome) = (contact.id, options.merge(row, &mut contact, is_new));
+        self.put(id, Some(contact));
+        (Some(id), outcome)
+    }
+}

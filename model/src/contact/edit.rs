@@ -1,0 +1,108 @@
+//! Changes the fields and columns of one contact, and keeps its stop marks in step with them.
+
+use super::{Contact, ContactChange, LABEL, NAME, check_texts};
+use crate::column::consent::AskedColumns;
+use crate::column::{Columns, are_same};
+use crate::problem::{self, Problem};
+
+impl ContactChange {
+    /// Turns the columns `name` and `label` into changes of these fields.
+    pub(super) fn take_fields(&mut self) {
+        for (field, value) in [(NAME, &mut self.name), (LABEL, &mut self.label)] {
+            if let Some(text) = self.columns.get(field) {
+                *value = Some(Some(text.to_owned()).filter(|text| !text.is_empty()));
+                let others = self.columns.iter();
+                self.columns = others.filter(|(name, _)| !are_same(name, field)).collect();
+            }
+        }
+    }
+
+    /// Refuses a new text in a column that an import has declared to be one of consent, because
+    /// only an import would obey it.
+    pub(super) fn check_declared(
+        &self,
+        contact: &Contact,
+        asked: &AskedColumns,
+    ) -> Result<(), Problem> {
+        let is_new_answer = |(name, text): &(&str, &str)| {
+            !text.is_empty() && !asked.declared_yes(name).is_empty() && contact.cell(name) != *text
+        };
+        match self.columns.iter().find(is_new_answer) {
+            Some((name, _)) => Err(problem::contact_column_is_consent(name).in_field("columns")),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn apply(&self, contact: &mut Contact) -> Result<(), Problem> {
+        if let Some(phone) = self.phone {
+            contact.phone = phone;
+        }
+        if let Some(name) = &self.name {
+            contact.name.clone_from(name);
+        }
+        if let Some(label) = &self.label {
+            contact.set_label(label.as_deref());
+        }
+        if let Some(group) = self.group_id {
+            contact.replace_first_group(group);
+        }
+        contact.set_columns(&self.columns)?;
+        check_texts(contact.name.as_deref(), contact.label.as_deref())
+    }
+}
+
+impl Contact {
+    pub(super) fn set_columns(&mut self, change: &Columns) -> Result<(), Problem> {
+        let before = self.columns.clone();
+        if let Some(column) = self.columns.merge(change).into_iter().next() {
+            return Err(problem::column_does_not_fit(column, Columns::MAX_BYTES).at("columns"));
+        }
+        self.follow_columns(&before, change);
+        Ok(())
+    }
+
+    /// Keeps the stop marks in step with the columns, after `change` was merged into `before`.
+    /// Returns whether a mark stays in force although its cell is now empty.
+    pub(super) fn follow_columns(&mut self, before: &Columns, change: &Columns) -> bool {
+        let has_kept =
+            self.columns != *before && self.answers.keep_emptied_marks(before, &self.columns);
+        if self.answers.has_marks() {
+            for (name, text) in change.iter() {
+                if self.columns.get(name) == Some(text) {
+                    self.answers.forget_mark(name);
+                }
+            }
+        }
+        has_kept
+    }
+
+    /// A label is judged like a column.
+    pub(super) fn set_label(&mut self, label: Option<&str>) {
+        match (label, self.label.take()) {
+            (Some(_), _) if self.answers.has_marks() => self.answers.forget_mark(LABEL),
+            (None, Some(emptied)) => {
+                let mut cell = std::iter::once((LABEL, emptied.as_str()));
+                self.answers = self.answers.with_marks_of(&mut cell);
+            }
+            _ => {}
+        }
+        self.label = label.map(str::to_owned);
+    }
+
+    /// Removes every stored no. A no to SMS goes too, because it would otherwise take the place of
+    /// a lifted no.
+    pub(super) fn lift_answers(&mut self, asked: &AskedColumns) {
+        let before = self.answers.clone();
+        self.answers.lift_all();
+        self.answers.remove_lifted_cells(&before, &mut self.columns);
+        asked.remove_refusals(&mut self.columns);
+    }
+
+    /// Forgets which import gave a mark, once the mark has ended.
+    pub(super) fn forget_ended_marks(&mut self) {
+        if !self.imported_marks.is_empty() {
+            let in_force = self.answers.with_marks_of(&mut self.cells());
+            self.imported_marks.retain_among(&in_force);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Merges one imported row into its contact.
+//!
+//! All that a row needs to know of the rows before it is stored. So the result is the same wherever
+//! a list is cut into requests.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Contact, LABEL, NAME, NewContact};
+use crate::column::CellChange;
+use crate::column::consent::{Answers, ImportTag, Question, Reply};
+
+mod counts;
+
+pub use counts::{ImportCounts, Said};
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct ImportOptions {
+    pub import: ImportTag,
+    pub updates_names: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ImportRow {
+    pub contact: NewContact,
+    /// The groups that the contact joins after that of `contact`.
+    pub further_groups: Vec<i64>,
+    pub answers: Answers,
+    /// False for a row that the import leaves out, and that only brings its no.
+    pub creates: bool,
+}
+
+/// What one row did.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowOutcome {
+    /// False for a left-out row whose person has no contact.
+    pub has_contact: bool,
+    pub is_new: bool,
+    /// Whether a clear no kept the contact from marketing before the row.
+    pub had_no: bool,
+    /// Whether the contact's answers allow no marketing.
+    pub has_obstacle: bool,
+    /// Whether the reason for that is an answer about SMS or email.
+    pub declines_other_channel: bool,
+    /// Whether the row has emptied a cell whose stop mark stays in force.
+    pub has_kept_mark: bool,
+    pub has_joined: bool,
+    /// The number of the row's groups for which the contact has no room.
+    pub not_joined: u64,
+    pub has_other_name: bool,
+    /// The label counts as a column here, but the name does not.
+    pub has_changed_columns: bool,
+    /// The columns whose texts were left out, because they were over a limit.
+    pub dropped_columns: Vec<String>,
+    /// Empty for a new contact.
+    pub changes: Vec<CellChange>,
+}
+
+impl From<NewContact> for ImportRow {
+    fn from(contact: NewContact) -> Self {
+        Self {
+            contact,
+            further_groups: Vec::new(),
+            answers: Answers::default(),
+            creates: true,
+        }
+    }
+}
+
+impl ImportOptions {
+    /// A contact keeps its number as it was first written.
+    pub(super) fn merge(
+        self,
+        mut row: ImportRow,
+        contact: &mut Contact,
+        is_new: bool,
+    ) -> RowOutcome {
+        // No row takes back a stop mark that an earlier row of the same import has given.
+        row.answers
+            .include(&contact.imported_marks.marks_of(self.import));
+        contact.imported_marks.note_marks(&row.answers, self.import);
+        let answers = contact.answers.clone();
+        contact.answers.update(&row.answers, is_new);
+        let mut outcome = self.merge_cells(&row, contact, &answers, is_new);
+        let wanted = row.contact.group_id.filter(|group| !contact.is_in(*group));
+        for group in wanted.iter().chain(&row.further_groups) {
+            outcome.not_joined += u64::from(contact.join(*group).is_err());
+        }
+        let (before, obstacle) = (answers.obstacle(), contact.answers.obstacle());
+        RowOutcome {
+            has_contact: true,
+            is_new,
+            had_no: before.is_some_and(|no| no.reply == Reply::No && no.question != Question::Mark),
+            has_obstacle: obstacle.is_some(),
+            declines_other_channel: obstacle.is_some_and(|no| no.question.is_about_other_channel()),
+            has_joined: wanted.is_some_and(|group| contact.is_in(group)),
+            ..outcome
+        }
+    }
+
+    /// `answers` are those that the contact had before the row.
+    fn merge_cells(
+        self,
+        imported: &ImportRow,
+        contact: &mut Contact,
+        answers: &Answers,
+        is_new: bool,
+    ) -> RowOutcome {
+        let (row, before, mut changes) = (&imported.contact, contact.columns.clone(), Vec::new());
+        let has_other_name = row.name.is_some() && row.name != contact.name;
+        if has_other_name && self.updates_names {
+            let name = row.name.as_deref();
+            changes.extend(CellChange::of(NAME, contact.name.as_deref(), name));
+            contact.name.clone_from(&row.name);
+        }
+        let has_other_label = row.label.is_some() && row.label != contact.label;
+        if let label @ Some(_) = row.label.as_deref() {
+            changes.extend(CellChange::of(LABEL, contact.label.as_deref(), label));
+            contact.set_label(label);
+        }
+        let dropped_columns = contact.columns.merge(&row.columns);
+        let has_kept_mark = contact.follow_columns(&before, &row.columns);
+        let mut kept = std::mem::take(&mut contact.answers);
+        kept.keep_unstored_marks(&imported.answers, &mut contact.cells());
+        kept.remove_lifted_cells(answers, &mut contact.columns);
+        contact.answers = kept;
+        let has_other_columns = !is_new && contact.columns != before;
+        if has_other_columns {
+            changes.extend(CellChange::between(&before, &contact.columns));
+        }
+        RowOutcome {
+            has_kept_mark,
+            has_other_name,
+            has_changed_columns: has_other_label || has_other_columns,
+            dropped_columns,
+            changes,
+            ..RowOutcome::default()
+        }
+    }
+}

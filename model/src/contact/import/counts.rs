@@ -1,0 +1,111 @@
+//! Counts what the rows of an import do, for its response.
+
+use super::{ImportOptions, RowOutcome};
+use crate::column::ColumnChanges;
+use crate::column::consent::{Answers, Question, Reply};
+use crate::phone::Phone;
+
+/// Number of dropped columns that a warning can name and still be read.
+const MAX_DROPPED_NAMES: usize = 20;
+
+/// Numbers of rows. The API's description of an import says what each means.
+#[derive(Debug, Default)]
+pub struct ImportCounts {
+    pub added: u64,
+    pub existing: u64,
+    pub updated: u64,
+    pub joined: u64,
+    pub not_joined: u64,
+    pub other_group: u64,
+    pub renamed: u64,
+    pub not_renamed: u64,
+    pub declined: u64,
+    pub declined_other_channel: u64,
+    pub unclear: u64,
+    pub still_declined: u64,
+    pub kept_marks: u64,
+    pub agreed_again: u64,
+    pub over_limit: u64,
+    /// The first columns that some row has lost because of a limit.
+    pub dropped_columns: Vec<String>,
+    /// What the rows have done to stored values.
+    pub changes: ColumnChanges,
+}
+
+/// What is counted of a row, beside its outcome.
+#[derive(Debug)]
+pub struct Said {
+    phone: Phone,
+    is_taken: bool,
+    says_yes: bool,
+    says_no_to_other_channel: bool,
+    is_unclear: bool,
+    is_lifted: bool,
+}
+
+impl Said {
+    /// `is_lifted` says whether the import has ended an opt-out of the person.
+    pub fn of(phone: Phone, answers: &Answers, is_taken: bool, is_lifted: bool) -> Self {
+        let obstacle = answers.without_marks().obstacle();
+        let says_yes = answers.iter().any(|answer| {
+            matches!(answer.reply, Reply::Yes | Reply::EarlierYes)
+                && answer.question != Question::Mark
+        });
+        let reply = obstacle.as_ref().map(|obstacle| obstacle.reply);
+        Self {
+            phone,
+            is_taken,
+            says_yes: says_yes && obstacle.is_none(),
+            says_no_to_other_channel: reply == Some(Reply::No)
+                && obstacle.is_some_and(|own| own.question.is_about_other_channel()),
+            is_unclear: matches!(reply, Some(Reply::Unclear | Reply::Other)),
+            is_lifted,
+        }
+    }
+}
+
+impl ImportCounts {
+    /// Call this for every row, in the order of the list.
+    pub fn count(&mut self, options: ImportOptions, said: &Said, outcome: RowOutcome) {
+        self.added += u64::from(outcome.is_new);
+        self.existing += u64::from(said.is_taken && !outcome.is_new);
+        self.updated += u64::from(outcome.has_changed_columns);
+        self.joined += u64::from(outcome.has_joined);
+        self.not_joined += outcome.not_joined;
+        self.renamed += u64::from(outcome.has_other_name && options.updates_names);
+        self.not_renamed += u64::from(outcome.has_other_name && !options.updates_names);
+        self.kept_marks += u64::from(outcome.has_kept_mark);
+        let has_agreed = said.says_yes && !outcome.has_obstacle;
+        self.agreed_again += u64::from(has_agreed && (outcome.had_no || said.is_lifted));
+        self.declined_other_channel +=
+            u64::from(said.says_no_to_other_channel && outcome.declines_other_channel);
+        self.unclear += u64::from(said.is_unclear);
+        self.still_declined += u64::from(said.says_yes && outcome.has_obstacle);
+        self.over_limit += u64::from(!outcome.dropped_columns.is_empty());
+        if outcome.has_contact {
+            self.changes
+                .add(said.phone, outcome.is_new, &outcome.changes);
+        }
+        let dropped = &mut self.dropped_columns;
+        for name in outcome.dropped_columns {
+            if dropped.len() < MAX_DROPPED_NAMES && !dropped.contains(&name) {
+                dropped.push(name);
+            }
+        }
+    }
+
+    /// Whether a contact has changed in a way that the response reports.
+    pub const fn has_changed_contacts(&self) -> bool {
+        let answered = self.agreed_again + self.declined_other_channel;
+        self.added + self.updated + self.joined + self.renamed + answered > 0
+    }
+
+    /// Returns the columns in which stored values were emptied or replaced.
+    pub fn overwritten_columns(&self) -> Vec<&str> {
+        let changed = self.changes.columns();
+        let changed = changed.filter(|column| column.emptied + column.replaced > 0);
+        let renamed = (self.renamed > 0).then_some(super::NAME);
+        let names = changed.map(|column| column.name.as_str());
+        names.chain(renamed).collect()
+    }
+}

@@ -1,8 +1,8 @@
 """Finds declarations in the Rust sources by their names, so that their files can move.
 
 A *place* says where to search. It is a top-level folder, such as `actors`. If a name occurs there
-more than once, add folders or files that the path must contain, in their order: `actors/contacts`
-covers `actors/records/src/directory/contacts.rs` and all files in a folder `contacts`, and
+more than once, add folders or files that the path must contain, in their order: `actors/media`
+covers `actors/records/src/media.rs` and all files in a folder `media`, and
 `model/batch.rs` covers only files with that name. Tests are never searched.
 """
 

@@ -101,15 +101,8 @@ impl CloudNode {
         self.node.addresses().api().context("the node runs")
     }
 
-    /// Requests a login code with high priority. The phone number is also its idempotency key.
     pub(crate) async fn send_code(&self, number: usize, phone: &str) -> Result<Response> {
-        let code = json!({
-            "instance": self.instances[number], "recipient": phone, "priority": "high",
-            "name": "login_code", "parameters": { "1": "4711" },
-        });
-        let request = RequestOptions::json(&code).with("idempotency-key", phone);
-        let path = "/messages/send-template";
-        Ok(self.customer.call(Method::POST, path, request).await?)
+        send_code(&self.customer, self.instances[number], phone).await
     }
 
     /// Lets all numbers read their templates, which is no cost of a campaign.
@@ -167,4 +160,15 @@ impl CloudNode {
         }
         Ok(())
     }
+}
+
+/// Requests a login code with high priority. The phone number is also its idempotency key.
+pub(crate) async fn send_code(customer: &Customer, instance: u64, phone: &str) -> Result<Response> {
+    let code = json!({
+        "instance": instance, "recipient": phone, "priority": "high",
+        "name": "login_code", "parameters": { "1": "4711" },
+    });
+    let request = RequestOptions::json(&code).with("idempotency-key", phone);
+    let path = "/messages/send-template";
+    Ok(customer.call(Method::POST, path, request).await?)
 }

@@ -57,7 +57,7 @@ struct Arguments {
     #[arg(long)]
     quick: bool,
     /// Number of rows or messages in `contacts`, `send`, `memory`, `report`, `cql_campaign`,
-    /// `cql_limits` and `cql_keys`.
+    /// `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
     #[arg(long)]
     rows: Option<u32>,
     /// Number of instances in `report`, and in the benchmarks whose names begin with `cql_`.

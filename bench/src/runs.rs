@@ -163,6 +163,16 @@ const OF_CLUSTERS: &[Benchmark] = &[
         run: |run| Box::pin(cql::many_numbers::reply::run(run)),
     },
     Benchmark {
+        name: "cql_contacts",
+        what: "contacts on three nodes: CQL requests, CPU, and what waits during an import",
+        run: |run| Box::pin(cql::many_numbers::contacts::run(run)),
+    },
+    Benchmark {
+        name: "cql_import",
+        what: "import 100,000 contacts into three database servers, beside a campaign",
+        run: |run| Box::pin(cql::many_numbers::import::run(run)),
+    },
+    Benchmark {
         name: "failover",
         what: "kill a node under load: CQL requests, time until others send, lost messages",
         run: |run| Box::pin(failover::run(run)),

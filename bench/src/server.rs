@@ -22,11 +22,21 @@ pub(crate) struct Server {
 impl Server {
     /// Starts a server, or uses the one that `ZAJIL_TEST_CQL` names.
     pub(crate) async fn start() -> Result<Self> {
-        if let Some(cql) = Cql::given() {
-            return Ok(Self { cql, own: None });
+        match Cql::given() {
+            Some(cql) => Ok(Self { cql, own: None }),
+            None => Self::start_own(Plan::one_node(), START_TIMEOUT).await,
         }
-        let start = async { Ok(CqlServer::start("bench", Plan::one_node().fast()).await) };
-        let own = step("start a CQL server", START_TIMEOUT, start).await?;
+    }
+
+    /// Starts three servers that each have a copy of all data. It ignores `ZAJIL_TEST_CQL`, whose
+    /// server keeps one copy.
+    pub(crate) async fn start_three() -> Result<Self> {
+        Self::start_own(Plan::three_nodes(), 3 * START_TIMEOUT).await
+    }
+
+    async fn start_own(plan: Plan, timeout: Duration) -> Result<Self> {
+        let start = async { Ok(CqlServer::start("bench", plan.fast()).await) };
+        let own = step("start a CQL server", timeout, start).await?;
         Ok(Self {
             cql: own.cql().clone(),
             own: Some(own),

@@ -19,7 +19,7 @@ use crate::progress::LOAD_MARGIN;
 use probes::{Delays, Route};
 use replies::Bot;
 
-mod probes;
+pub(super) mod probes;
 pub(super) mod replies;
 
 /// Messages a second that Meta allows a new number.

@@ -11,7 +11,7 @@ use zajil_tests::program::Program;
 use zajil_tests::wait::{millis, seconds};
 
 use super::campaign::{TEMPLATE, await_quiet};
-use super::contacts::{IMPORT, lists};
+use super::contacts::import;
 use crate::cloud_node::CloudNode;
 use crate::cluster::ZAJIL_SUBCOMMAND;
 use crate::graph::Graph;
@@ -57,7 +57,7 @@ async fn press(run: &BenchOptions, program: Program, rows: u32) -> Result<Waits>
     let folder = run.folder()?;
     let graph = Graph::start_for_campaign(folder.path(), 1).await?;
     let node = CloudNode::start_as(program, folder.path(), &graph, 1, 80).await?;
-    for (path, list) in lists(0..rows, &|_| IMPORT.to_owned()) {
+    for (path, list) in import(0..rows, 0) {
         let imported = node
             .customer
             .call(Method::POST, &path, list.timeout(seconds(3_600)));

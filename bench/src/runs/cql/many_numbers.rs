@@ -24,6 +24,8 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 use crate::server::Server;
 
+pub(in crate::runs) mod contacts;
+pub(in crate::runs) mod import;
 pub(in crate::runs) mod limits;
 pub(in crate::runs) mod rate;
 pub(in crate::runs) mod reply;
@@ -96,13 +98,22 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
             print_result(&result(figure, value, unit).with_goal(Goal::AtMost(most)));
         }
         print_result(&result("partitions", cost.partitions, "1/message"));
-        for (at, figure) in (0..ended.len()).zip(["nodes_cpu", "database_cpu"]) {
-            let idle_cpu = (rested[at] - began[at]).mul_f64(loaded.seconds / idle.seconds);
-            let cpu = (ended[at] - rested[at]).saturating_sub(idle_cpu);
+        let cpu = cpu_above_idle([began, rested, ended], loaded.seconds / idle.seconds);
+        for (cpu, figure) in cpu.into_iter().zip(["nodes_cpu", "database_cpu"]) {
             print_result(&result(figure, each(cpu, rows.into()), "us/message"));
         }
     }
     Ok(())
+}
+
+/// Takes [`Sender::cpu`] before a rest, between the rest and a load, and after the load, which has
+/// lasted `ratio` times as long. Returns the CPU times that the load has added.
+fn cpu_above_idle([began, rested, ended]: [Vec<Duration>; 3], ratio: f64) -> Vec<Duration> {
+    let added = |at: usize| {
+        let idle = (rested[at] - began[at]).mul_f64(ratio);
+        (ended[at] - rested[at]).saturating_sub(idle)
+    };
+    (0..ended.len()).map(added).collect()
 }
 
 impl Sender {

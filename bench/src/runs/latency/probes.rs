@@ -27,13 +27,13 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, WARM_UP, print_result};
 
 /// Time between two probes. It is no round number, so that probes meet every phase of a timer.
-const GAP: Duration = Duration::from_micros(48_611);
+pub(in crate::runs) const GAP: Duration = Duration::from_micros(48_611);
 
 /// Each probe has a person of its own, whom no campaign reaches.
-const FIRST_PERSON: u32 = 90_000_000;
+pub(in crate::runs) const FIRST_PERSON: u32 = 90_000_000;
 
 /// Time after the last probe at which a missing one counts as lost.
-const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(60);
+pub(in crate::runs) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Unix time in microseconds at which each probe arrived, by the phone number of its person.
 pub(super) type Arrivals = BTreeMap<String, i64>;

@@ -4,6 +4,8 @@ import asyncio
 import json
 import secrets
 import time
+from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from balancer import REQUESTS, Balancer
@@ -47,13 +49,21 @@ class Client:
         call = Call("POST", f"/integration/v1{path}", rows.encode(), headers, PATIENCE)
         return await self._repeat("campaign", call)
 
+    async def change_contacts(self, call: Call, on_interruption: Callable[[], None]) -> None:
+        """Imports or changes contacts. Repeating that is safe without an idempotency key."""
+        path, headers = f"/integration/v1{call.path}", {**self.key, **call.headers}
+        call = replace(call, path=path, headers=headers, timeout=TIMEOUT)
+        await self._repeat("contacts", call, on_interruption)
+
     async def operate(self, method: str, path: str, document: Json) -> Json:
         """Calls the Dashboard API with the operator token."""
         body = json.dumps(document).encode()
         call = Call(method, f"/api/v1/dashboard{path}", body, self.token)
         return await self._repeat("operator", call)
 
-    async def _repeat(self, purpose: str, call: Call) -> Json:
+    async def _repeat(
+        self, purpose: str, call: Call, on_interruption: Callable[[], None] = lambda: None
+    ) -> Json:
         """Returns the field `data` of the first successful response."""
         until = time.time() + PATIENCE
         self.open_requests += 1
@@ -64,6 +74,8 @@ class Client:
                 if 200 <= response.status < 300:
                     data: Json = document["data"]
                     return data
+                if response.status in (0, 503):
+                    on_interruption()
                 is_in_flight = document.get("error_code") == "idempotency_in_flight"
                 if time.time() > until or not (response.status in (0, 429, 503) or is_in_flight):
                     self.recorder.add(Refused(time.time(), call.path, response.text))

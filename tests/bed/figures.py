@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from fault import Fault
-from ledger import Control, Counted, Event, Ledger, Request, Sent, Stop
+from ledger import ContactChange, Control, Counted, Event, Ledger, Request, Sent, Stop
 from plan import NUMBERS
 
 
@@ -12,6 +12,7 @@ def describe(fault: Fault, ledger: Ledger) -> Iterator[str]:
     yield from _barriers(fault, ledger)
     yield from _requests(fault)
     yield _webhooks(fault)
+    yield _contacts(fault)
     yield _failover(fault)
     yield _counters(fault)
 
@@ -54,6 +55,17 @@ def _webhooks(fault: Fault) -> str:
     return (
         f"webhooks: the longest gap, {end - begin:.1f} s, ends after {end - fault.applied:.1f} s; "
         f"{count} events during the fault"
+    )
+
+
+def _contacts(fault: Fault) -> str:
+    changes = fault.ledger.of(ContactChange)
+    times = [change.at for change in changes if change.is_confirmed]
+    interrupted = Counter(change.verb for change in changes if not change.is_confirmed)
+    begin, end = _longest_gap(fault, times)
+    return (
+        f"contacts: the longest gap, {end - begin:.1f} s, ends after {end - fault.applied:.1f} s; "
+        f"{len(times)} changes confirmed, {interrupted.total()} interrupted {dict(interrupted)}"
     )
 
 

@@ -133,6 +133,42 @@ class Complete(Entry):
     """All messages are listed."""
 
 
+@dataclass(frozen=True)
+class ContactChange(Entry):
+    """A request to set fields of contacts has ended. Unless Zajil has confirmed it, its outcome is
+    uncertain for each of the people."""
+
+    verb: str
+    people: list[str]
+    fields: dict[str, str]
+    is_confirmed: bool
+
+
+@dataclass(frozen=True)
+class Unseen(Entry):
+    """The next read after a confirmed import has not found these people in their group."""
+
+    group: int
+    people: list[str]
+
+
+@dataclass(frozen=True)
+class ListedContact(Entry):
+    """A contact as the API lists it at the end."""
+
+    person: str
+    fields: dict[str, str]
+
+
+@dataclass(frozen=True)
+class ContactCount(Entry):
+    """The size and the list of a group at the end. Those of the whole account come last."""
+
+    group: int | None
+    size: int
+    people: list[str]
+
+
 Kind = TypeVar("Kind", bound=Entry)
 
 

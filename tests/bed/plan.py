@@ -22,6 +22,11 @@ MARKETING_CAP = 3
 SINGLE = "single"
 LONG = "long"
 
+# The fields of a contact are this column, which each change gives a new value, and one field for
+# each group. That field has the value MEMBER, or is empty.
+STAMP = "Stamp"
+MEMBER = "member"
+
 
 class Audience(IntEnum):
     """The kinds of recipients. The value is a digit of their phone numbers."""
@@ -30,6 +35,7 @@ class Audience(IntEnum):
     SINGLE_MESSAGES = 2
     SHORT_CAMPAIGNS = 3
     STOPPED_CAMPAIGNS = 4
+    CONTACTS = 5
 
     def person(self, index: int) -> str:
         """Returns a phone number, without the plus sign. The numbers sort like their indexes."""
@@ -38,6 +44,10 @@ class Audience(IntEnum):
 
 def index_of(person: str) -> int:
     return int(person[-6:])
+
+
+def group_field(group: int) -> str:
+    return f"group {group}"
 
 
 def address_of(node: int) -> str:

@@ -9,8 +9,9 @@ from pathlib import Path
 
 from fault import faults_of
 from figures import describe
-from ledger import Accepted, Campaign, Ledger, Listed, Sent, Stop
-from violations import KINDS, Violation, find_violations
+from ledger import Accepted, Campaign, Ledger, Listed, ListedContact, Sent, Stop
+from violation import KINDS, Violation
+from violations import find_violations
 
 # Violations that are printed for each fault.
 MAX_PRINTED = 10
@@ -33,7 +34,8 @@ def report(ledger: Ledger) -> bool:
 
     print(
         f"\nthe whole run: {len(ledger.of(Sent))} messages sent, {len(ledger.of(Accepted))} single "
-        f"messages, {len(ledger.of(Campaign))} campaigns, {len(ledger.of(Stop))} STOPs"
+        f"messages, {len(ledger.of(Campaign))} campaigns, {len(ledger.of(Stop))} STOPs, "
+        f"{len(ledger.of(ListedContact))} contacts"
     )
     print(f"  statuses: {dict(Counter(message.status for message in ledger.of(Listed)))}")
     _print_violations(violations)

@@ -12,21 +12,26 @@ from ledger import (
     Aside,
     Campaign,
     Complete,
+    ContactChange,
+    ContactCount,
     Control,
     Entry,
     Event,
     Ledger,
     Listed,
+    ListedContact,
     Mark,
     Refused,
     Request,
     Sent,
     Stop,
     Unready,
+    Unseen,
 )
-from plan import LONG, NUMBERS, SINGLE
+from plan import LONG, MEMBER, NUMBERS, SINGLE, STAMP, group_field
 from report import report
-from violations import LOST, OTHER, PAST_BARRIER, TWICE, find_violations
+from violation import LOST, OTHER, PAST_BARRIER, TWICE
+from violations import find_violations
 
 CUT = "node_cut_from_nodes"
 END = 300
@@ -51,6 +56,14 @@ LATE_EVENT = Event(141, "message.delivered", "1")
 ASIDE = Aside(114, 3)
 SERVING_NUMBERS = [Sent(135, 1, number, number, SINGLE) for number in NUMBERS]
 
+GROUP = group_field(1)
+IMPORT = ContactChange(95, "import", ["x", "y"], {STAMP: "old", GROUP: MEMBER}, True)
+UPDATE = ContactChange(118, "update", ["x"], {STAMP: "new"}, True)
+REMOVAL = ContactChange(96, "remove", ["y"], {GROUP: ""}, True)
+UPDATED = ListedContact(END, "x", {STAMP: "new", GROUP: MEMBER})
+REMOVED = ListedContact(END, "y", {STAMP: "old"})
+SIZE, TOTAL = ContactCount(END, 1, 1, ["x"]), ContactCount(END, None, 2, ["x", "y"])
+
 CLEAN: list[Entry] = [
     *(Mark(100, CUT, "begin"), Mark(100, CUT, "applied"), Mark(145, CUT, "healed"), RECOVERED),
     *(Accepted(110, "s"), SINGLE_SENT, SINGLE_LISTED, LATE_EVENT),
@@ -65,6 +78,8 @@ CLEAN: list[Entry] = [
     *(Request(112, "single", False, 2, 503, 1), SERVED),
     *(Unready(115, 3), Request(140, "receipt", True, 3, 503, 1)),
     *(ASIDE, *SERVING_NUMBERS, Complete(END)),
+    *(IMPORT, REMOVAL, replace(UPDATE, at=103, is_confirmed=False), UPDATE),
+    *(UPDATED, REMOVED, SIZE, TOTAL),
 ]
 
 
@@ -128,6 +143,34 @@ class ReportTest(unittest.TestCase):
     def test_exceeded_cap_is_found(self) -> None:
         self.assert_finds(OTHER, None, *(sent(120, "a", f"short{n}") for n in range(3)))
 
+    def test_lost_changes_of_contacts_are_found(self) -> None:
+        self.assert_finds(LOST, UPDATED, replace(UPDATED, fields=IMPORT.fields))
+        self.assert_finds(LOST, UPDATED, replace(UPDATED, fields=UPDATE.fields))
+        self.assert_finds(LOST, REMOVED, replace(REMOVED, fields=IMPORT.fields))
+        self.assert_finds(LOST, REMOVED)
+        self.assert_finds(LOST, None, Unseen(120, 1, ["x"]))
+        self.assert_finds(LOST, TOTAL)
+
+    def test_interrupted_change_may_take_effect_or_not(self) -> None:
+        interrupted = ContactChange(104, "update", ["x"], {STAMP: "late"}, False)
+        late = replace(UPDATED, fields=UPDATED.fields | interrupted.fields)
+        self.assertEqual(find_violations(changed(None, interrupted)), [])
+        self.assertEqual(find_violations(changed(UPDATED, interrupted, late)), [])
+        self.assert_finds(LOST, UPDATED, replace(interrupted, people=["y"]), late)
+
+    def test_change_without_a_request_is_found(self) -> None:
+        fields = {**REMOVED.fields, group_field(2): MEMBER}
+        self.assert_finds(OTHER, REMOVED, replace(REMOVED, fields=fields))
+
+    def test_wrong_counts_and_lists_are_found(self) -> None:
+        self.assert_finds(OTHER, TOTAL, replace(TOTAL, size=3))
+        self.assert_finds(OTHER, SIZE, replace(SIZE, size=0))
+        self.assert_finds(OTHER, SIZE, replace(SIZE, people=["y"]))
+        self.assert_finds(TWICE, TOTAL, replace(TOTAL, people=["x", "y", "y"]))
+
+    def test_fault_without_a_change_of_contacts_proves_nothing(self) -> None:
+        self.assert_finds(OTHER, UPDATE, replace(UPDATE, at=99))
+
     def test_figures_count_from_the_fault(self) -> None:
         ledger = changed(None)
         figures = "\n".join(describe(faults_of(ledger)[0], ledger))
@@ -135,6 +178,7 @@ class ReportTest(unittest.TestCase):
         self.assertIn("requests: the remaining nodes take all after 12.0 s; 1 of 2 failed", figures)
         self.assertIn("callbacks: the remaining nodes take all after 0.0 s; 1 of 1 failed", figures)
         self.assertIn("webhooks: the longest gap, 20.0 s, ends after 20.0 s", figures)
+        self.assertIn("ends after 60.0 s; 1 changes confirmed, 1 interrupted", figures)
 
 
 if __name__ == "__main__":

@@ -2,14 +2,15 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass
 
+from contact_violations import contact_violations
 from fault import Fault, faults_of
 from ledger import (
     Accepted,
     Aside,
     Campaign,
     Complete,
+    ContactChange,
     Control,
     Event,
     Ledger,
@@ -19,6 +20,7 @@ from ledger import (
     Stop,
 )
 from plan import LONG, MARKETING_CAP, NUMBERS, SINGLE
+from violation import LOST, OTHER, PAST_BARRIER, TWICE, Violation
 
 # Seconds after which a barrier must hold: the 10 of P6, and two for storing it and for the way of a
 # message to Meta.
@@ -32,20 +34,11 @@ CUTS = ("node_cut_from_nodes", "node_one_way", "node_link_blocked")
 SERVING_TIME = 15
 MIN_SERVED_SHARE = 0.8
 
-LOST, TWICE, PAST_BARRIER, OTHER = KINDS = ("lost", "twice", "past a barrier", "other")
-
-
-@dataclass(frozen=True)
-class Violation:
-    # Decides which fault is blamed.
-    at: float
-    kind: str
-    text: str
-
 
 def find_violations(ledger: Ledger) -> list[Violation]:
     checks = [_lost, _left_behind, _twice, _past_barriers, _beyond_cap, _missing_events, _refusals]
     found = [violation for check in checks for violation in check(ledger)]
+    found += contact_violations(ledger)
     for fault in faults_of(ledger):
         found += [Violation(fault.begin, OTHER, text) for text in _problems_of(fault, ledger)]
     return found
@@ -151,6 +144,8 @@ def _problems_of(fault: Fault, ledger: Ledger) -> Iterator[str]:
     verbs = {control.verb for control in controls if 0 < sent[control.tag] < rows[control.tag]}
     if verbs != {"pause", "cancel"} or not fault.ledger.of(Stop):
         yield "a STOP, a pause or a cancellation is missing, or its campaign was not running"
+    if not any(change.is_confirmed for change in fault.ledger.of(ContactChange)):
+        yield "no change of contacts was confirmed"
     aside = {entry.node for entry in fault.ledger.of(Aside)}
     if len(aside) != (1 if fault.name in CUTS else 0):
         yield f"the nodes {sorted(aside)} have stepped aside"

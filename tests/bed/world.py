@@ -2,7 +2,8 @@
 
 usage: world.py FOLDER ROWS, where ROWS is the size of the long campaign
 
-SIGUSR2 says that a fault is in effect. SIGUSR1 ends the load, and lists all messages in the ledger.
+SIGUSR2 says that a fault is in effect. SIGUSR1 ends the load, and lists all messages and contacts
+in the ledger.
 """
 
 import asyncio
@@ -19,6 +20,7 @@ from pathlib import Path
 
 from balancer import Balancer
 from client import Client, RefusedError
+from contacts import Contacts
 from customer import Customer
 from ledger import Recorder
 from meta import Meta
@@ -39,6 +41,9 @@ SETTLING_LIMIT = 240
 # Seconds without a post after which the webhook has got all events.
 QUIET_TIME = 5
 
+# Clients that change contacts at the same time. They share the count of the account.
+CONTACT_CLIENTS = 2
+
 Work = Callable[[], Awaitable[None]]
 
 
@@ -49,6 +54,7 @@ class World:
         self.meta = Meta(recorder, self.balancer, tasks, NUMBERS)
         self.client = Client(folder, recorder, self.balancer)
         self.customer = Customer(recorder, self.client)
+        self.contacts = Contacts(recorder, self.client)
         self.receiver = Receiver(recorder)
         self.monitor = Monitor(folder, self.meta, self.customer)
         self.ending = asyncio.Event()
@@ -63,6 +69,7 @@ class World:
             self._every(1 / 3, self.customer.send_single),
             self._every(1, self.meta.write_stop),
             self._every(10, self.customer.send_short_campaign),
+            *(self._change_contacts() for _ in range(CONTACT_CLIENTS)),
         )
         await self._finish()
 
@@ -88,6 +95,10 @@ class World:
                 self._start(work)
             await asyncio.sleep(seconds)
 
+    async def _change_contacts(self) -> None:
+        with contextlib.suppress(RefusedError):
+            await self.contacts.change_in_rounds(self.ending)
+
     def _start(self, work: Work) -> None:
         async def attempt() -> None:
             # The ledger has the refusal, and the report will fail because of it.
@@ -104,6 +115,7 @@ class World:
         while time.time() < until and not await self._is_at_rest():
             await asyncio.sleep(2)
         await self.customer.list_messages()
+        await self.contacts.list_all()
 
     async def _is_at_rest(self) -> bool:
         is_quiet = time.time() - self.receiver.last_post_at > QUIET_TIME

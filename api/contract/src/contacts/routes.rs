@@ -253,8 +253,8 @@ routes! {
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
             import_id: ListName = "For a list that is sent in several requests: a text that is \
-                the same in all of them, and new for each import. A yes does not lift a no with \
-                the same text",
+                the same in all of them, and new for each import. A later row with the same text \
+                takes back neither a no nor a status such as Blocked",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
             consent: Conditions = (CONSENT),

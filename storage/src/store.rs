@@ -76,16 +76,6 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
         Ok(None)
     }
 
-    /// Returns a time above the timestamps of all conditional writes so far. A database takes them
-    /// from the clocks of its servers.
-    async fn latest_clock(&self) -> Result<Option<Timestamp>, StoreError> {
-        self.clock().await
-    }
-
-    /// Makes the later appends of this node replace rows that were written up to a time, even if the
-    /// clock of this node is behind it.
-    fn write_after(&self, _time: Timestamp) {}
-
     /// Reports whether the store accepts appends.
     fn health(&self) -> Health;
 

@@ -42,6 +42,21 @@ impl From<StoredRefusedRow> for RefusedRow {
     }
 }
 
+/// Stores the other rows of a new batch, if a database lacks them. Zajil 0.7 wrote them after the
+/// batch itself, and completed an interrupted write only as long as nobody had changed the batch.
+/// Without them, no instance would send its rows, and no new owner would find it.
+pub(super) async fn complete_new_rows(
+    store: &dyn RowStore,
+    record: &BatchRecord,
+) -> Result<(), StoreError> {
+    for row in [ACCOUNTS.row(record.id, ()), record.active_row()] {
+        if row.get(store).await?.is_none() {
+            store.write(vec![row.put(&record.account)]).await?;
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use zajil_actors_runtime::rows::{decode, encode};
@@ -161,19 +176,4 @@ mod tests {
         assert!(earlier::is_still_reading(&sent_by_04(of_04())));
         assert!(!earlier::is_still_reading(&problem::too_many_uploads()));
     }
-}
-
-/// Stores the other rows of a new batch, if a database lacks them. Zajil 0.7 wrote them after the
-/// batch itself, and completed an interrupted write only as long as nobody had changed the batch.
-/// Without them, no instance would send its rows, and no new owner would find it.
-pub(super) async fn complete_new_rows(
-    store: &dyn RowStore,
-    record: &BatchRecord,
-) -> Result<(), StoreError> {
-    for row in [ACCOUNTS.row(record.id, ()), record.active_row()] {
-        if row.get(store).await?.is_none() {
-            store.write(vec![row.put(&record.account)]).await?;
-        }
-    }
-    Ok(())
 }

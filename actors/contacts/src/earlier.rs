@@ -1,14 +1,14 @@
 //! The way in which versions up to 0.7 change contacts, and the switch to one writer.
 //!
-//! While a node of 0.7 may run, any node writes one contact at a time, with conditions. The database
-//! orders such writes by its own clock, and the rows of a log by the clock of their node. If both
-//! were mixed in a row, a write could be lost. So the switch has three steps, which any node may
-//! take or repeat once the cluster is upgraded:
+//! While a node of 0.7 may run, any node writes one contact at a time, with conditions. The one
+//! writer has no conditions, and the store gives its rows timestamps far above the clock of the
+//! database. So a conditional write after it would be lost. The switch therefore has three steps,
+//! which any node may take or repeat once the cluster is upgraded:
 //!
 //! 1. Close the [`GATES`]. Each conditional write of this version expects one of them to be open, so
 //!    none can begin any more, not even that of a node which is frozen now.
 //! 2. Finish the writes that have begun.
-//! 3. Store the time of the database in [`ONE_WRITER`]. A node that reads it writes above that time.
+//! 3. Store the mark [`ONE_WRITER`].
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,7 +18,6 @@ use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, read_all};
 use zajil_model::contact::{Block, notations};
 use zajil_model::id::AccountId;
-use zajil_model::time::Timestamp;
 use zajil_storage::transfer::CONTACT_WRITER;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 use zajil_tasks::boxed;
@@ -44,8 +43,7 @@ pub const GATES: TypedTable<u64, (), u16> = TypedTable::plain(
 )
 .prefixed(CONTACT_WRITER);
 
-/// A time above the timestamps of all conditional writes of contacts.
-pub const ONE_WRITER: TypedTable<(), (), Timestamp> = TypedTable::plain(
+pub const ONE_WRITER: TypedTable<(), (), u16> = TypedTable::plain(
     Table::Meta,
     "mark of the one writer of contacts",
     Kept::Forever("one row says that a step was done"),
@@ -130,8 +128,7 @@ impl Contacts {
         if !store.finish_open_writes().await? {
             return Ok(false);
         }
-        let latest = store.latest_clock().await?.unwrap_or_default();
-        let mark = ONE_WRITER.row((), ()).insert(&latest);
+        let mark = ONE_WRITER.row((), ()).insert(&1);
         if store.write(vec![mark]).await? == WriteResult::Applied {
             tracing::info!("the contacts of each account now have one writer");
         }
@@ -139,12 +136,9 @@ impl Contacts {
     }
 
     async fn read_switch(&self) -> Result<bool, StoreError> {
-        let Some(latest) = ONE_WRITER.row((), ()).get(self.store()).await? else {
-            return Ok(false);
-        };
-        self.0.node.store.write_after(latest);
-        self.0.switch.is_done.store(true, Ordering::Release);
-        Ok(true)
+        let is_done = ONE_WRITER.row((), ()).get(self.store()).await?.is_some();
+        self.0.switch.is_done.fetch_or(is_done, Ordering::AcqRel);
+        Ok(is_done)
     }
 }
 

@@ -56,7 +56,7 @@ pub const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> = TypedTable::new
 )
 .prefixed("groups");
 
-pub(crate) const OF_WRITER: [Declaration; 10] = [
+pub(crate) const OF_WRITER: [Declaration; 11] = [
     FIRST.declaration,
     FURTHER.declaration,
     SPREAD.declaration,
@@ -67,6 +67,7 @@ pub(crate) const OF_WRITER: [Declaration; 10] = [
     COUNTS.declaration,
     NAMES.declaration,
     GROUPS.declaration,
+    crate::earlier::recount::RECOUNT.declaration,
 ];
 
 /// A row as it was read.

@@ -44,7 +44,6 @@ mod retention;
 mod retry;
 mod row_table;
 mod schema;
-mod server_clocks;
 mod shard;
 mod shared_requests;
 mod silent_servers;

@@ -22,7 +22,8 @@
 //!   commit. So whoever sees a part of a write also finds its plain rows, and later writes win.
 //!
 //! The new value is stored in the row, and the old one in the lock, because nodes of version 0.7
-//! do not know locks. They must find a name taken as soon as a write is about to take it.
+//! do not know locks. They must find a name taken as soon as a write is about to take it. For the
+//! same reason, a row that is to be deleted keeps its value until its lock is removed.
 
 use std::time::Duration;
 
@@ -75,7 +76,7 @@ fn is_same_partition(one: &RowKey, other: &RowKey) -> bool {
     (one.table, &one.partition) == (other.table, &other.partition)
 }
 
-/// Returns the pause after a failed attempt, which are counted from 0. The pauses grow, so that
+/// Returns the pause after a failed attempt. Attempts are counted from 0. The pauses grow, so that
 /// retries do not overload a database that restarts.
 fn backoff(attempt: u32) -> Duration {
     (Duration::from_millis(50) * (1 << attempt)).min(Duration::from_secs(2))

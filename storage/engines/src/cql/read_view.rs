@@ -19,8 +19,9 @@ use super::kv_table::Access;
 use super::lifetime::GroupLifetime;
 use super::replay::Replay;
 use super::shard::{ShardProjection, build_projection};
+use super::shared_requests::Urgency;
 use super::statements::Prepared;
-use super::{CqlInner, group_log, redo_log};
+use super::{CqlInner, group_log, redo_log, writer};
 use crate::codec::Record;
 use crate::projection::Positioned;
 
@@ -68,7 +69,7 @@ pub(super) async fn read_view(
 
 /// Returns the contents of a shard that no node serves any more, and the highest tick for which the
 /// shard may have issued ids; `None` if the shard was never served. Unlike a view, the result does
-/// not time out.
+/// not time out. Also writes the rows that a dead owner has left only in the log.
 pub(super) async fn read_final(
     shared: &Arc<CqlInner>,
     shard: Shard,
@@ -80,7 +81,9 @@ pub(super) async fn read_final(
     let GroupHead {
         ids, log_ceiling, ..
     } = stored.head;
-    let projection = assemble(shared, group, shard, &stored, Arc::default()).await?;
+    let (projection, replay) = assemble(shared, group, shard, &stored, Arc::default()).await?;
+    let context = shared.open_context.of(group, Arc::default());
+    writer::put_rows(&context, replay.rows_at, replay.rows, Urgency::Now).await?;
     // The next log record must come after the ceiling. Readers of the change feed may already have
     // reached the ceiling, even if the last record is far below it. They would miss new changes
     // below the ceiling.
@@ -119,7 +122,8 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProject
     });
     // A serial read would compete with the takeover for the same row.
     let (group, stored) = read_head(shared, &shared.db.statements.shards.row_quorum, shard).await?;
-    assemble(shared, group, shard, &stored.unwrap_or_default(), lifetime).await
+    let stored = stored.unwrap_or_default();
+    Ok(assemble(shared, group, shard, &stored, lifetime).await?.0)
 }
 
 /// Returns the group that has the data of a shard, and its head.
@@ -142,15 +146,17 @@ async fn assemble(
     shard: Shard,
     stored: &StoredHead,
     lifetime: Arc<GroupLifetime>,
-) -> Result<ShardProjection, StoreError> {
+) -> Result<(ShardProjection, Replay), StoreError> {
     let (node, head) = (&shared.open_context, &stored.head);
     let context = node.of(group, lifetime);
     // The flush is committed, so any node may write it to the table.
     redo_log::apply_last(&context, stored, Some(shard)).await?;
     let tail = group_log::tail(&context, head, Some(shard)).await?;
-    let appends = Replay::of(&tail)?.appends.remove(&shard);
+    let mut replay = Replay::of(&tail)?;
+    let appends = replay.appends.remove(&shard);
     let summary = head.shards.get(index_in(group, shard)).copied();
     let (summary, appends) = (summary.unwrap_or_default(), appends.unwrap_or_default());
     let context = context.of(shard);
-    build_projection(context, Access::ReadView, node.budgets, summary, appends).await
+    let projection = build_projection(context, Access::ReadView, node.budgets, summary, appends);
+    Ok((projection.await?, replay))
 }

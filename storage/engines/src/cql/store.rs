@@ -22,7 +22,7 @@ use zajil_tasks::{SpawnBoxed as _, boxed};
 use super::shard::ShardProjection;
 use super::shared_requests::Urgency;
 use super::writer::{AppendCall, AppendReply, WaitingBytes, WriterMsg};
-use super::{CqlStore, intents, person_index, row_table, server_clocks};
+use super::{CqlStore, intents, person_index, row_table};
 use crate::projection::key::QueueKey;
 
 /// Additional time that a claim needs under high load, compared with an append. A claim may wait for
@@ -469,17 +469,6 @@ impl Store for CqlStore {
             Ok(millis.map(|(millis,)| Timestamp::from_millis(millis)))
         })
         .await
-    }
-
-    async fn latest_clock(&self) -> Result<Option<Timestamp>, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move { server_clocks::latest(&db).await.map(Some) })
-            .await
-    }
-
-    fn write_after(&self, time: Timestamp) {
-        self.shared.db.observe_stamp(time.as_micros());
     }
 
     fn stalled(&self) -> Vec<String> {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout_at;
 use zajil_model::id::{SHARD_BITS, Shard, Tick};
-use zajil_storage::{FeedKey, StoreError, metrics};
+use zajil_storage::{FeedKey, StoreError, Table, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all, try_join_some_at_a_time};
 
 use super::context::GroupContext;
@@ -38,6 +38,15 @@ const WRITE_BYTES: usize = 512 << 10;
 
 /// Maximum number of records in a write. A group with 80 numbers has 250 in a second.
 const WRITE_RECORDS: usize = 1_024;
+
+/// The tables of contacts. Their rows were written with conditions until the cluster was upgraded
+/// from 0.7, and such writes carry the clock of a database server. So the log writes these rows with
+/// timestamps that are [`LEAD_MICROS`] ahead. It then replaces every conditional write, even one that
+/// a frozen node sends later. A row that the log has written here must change only through the log.
+const FORMERLY_CONDITIONAL: [Table; 3] = [Table::Contacts, Table::UniqueNames, Table::Meta];
+
+/// An hour is far more than the clock of a node may differ from that of its database.
+const LEAD_MICROS: i64 = 3_600_000_000;
 
 /// Maximum number of requests with rows that a commit has in progress. The writer waits for them,
 /// and 1,000 replies need about 700.
@@ -99,12 +108,16 @@ pub(super) async fn put_rows(
 ) -> Result<(), StoreError> {
     // Keep only the last write of each row, because all have the same timestamp.
     let last = BTreeMap::from_iter(changes);
-    let all = Vec::from_iter(last.iter().map(|(key, value)| (key, value.as_deref())));
+    let all = last.iter().map(|(key, value)| (key, value.as_deref()));
+    let (ahead, others): (Vec<_>, Vec<_>) =
+        all.partition(|(key, _)| FORMERLY_CONDITIONAL.contains(&key.table));
     let mut puts = Vec::new();
-    for rows in row_table::pack(&all) {
-        let (what, request) = ("write rows of an append", row_table::request(rows, at));
-        let requests = &context.requests;
-        puts.push(requests.write(&context.lifetime, what, request, urgency));
+    for (all, at) in [(&ahead, at + LEAD_MICROS), (&others, at)] {
+        for rows in row_table::pack(all) {
+            let (what, request) = ("write rows of an append", row_table::request(rows, at));
+            let requests = &context.requests;
+            puts.push(requests.write(&context.lifetime, what, request, urgency));
+        }
     }
     let written = try_join_some_at_a_time(puts, MAX_CONCURRENT_PUTS);
     written.await.map(drop)

@@ -16,7 +16,7 @@ use super::{
 const FIRST_WAIT: Duration = Duration::from_millis(20);
 const LAST_WAIT: Duration = Duration::from_millis(1_280);
 
-/// Maximum number of reads of a row that one write after the other locks.
+/// Maximum number of reads of a row that successive writes keep locking.
 const MAX_LOOKS: usize = 64;
 
 /// Finishes the writes of dead nodes that no other write has met.
@@ -100,7 +100,7 @@ pub(super) async fn decide(
     Err(error)
 }
 
-/// Only the plan of a committed intent has plain rows.
+/// Writes the rows that need no lock. Only the plan of a committed intent has any.
 pub(super) async fn write_plain_rows(db: &dyn Partitions, plan: &Plan) -> Result<(), StoreError> {
     if plan.plain.is_empty() {
         return Ok(());

@@ -100,8 +100,10 @@ impl Plan {
 pub(super) struct Lock {
     pub(super) intent: IntentId,
     old_value: Option<Vec<u8>>,
-    /// Shows whether a node of version 0.7 has replaced the new value in spite of the lock.
-    new_checksum: u64,
+    /// Shows whether a node of version 0.7 has replaced the row's value in spite of the lock.
+    checksum: u64,
+    /// The row then keeps its old value until the lock is removed.
+    is_deletion: bool,
 }
 
 impl Lock {
@@ -110,9 +112,12 @@ impl Lock {
         let mut lock = vec![VERSION];
         lock.extend(intent.0.to_be_bytes());
         varint::put_optional(&mut lock, old, varint::put_bytes);
-        varint::put(&mut lock, checksum(new.as_deref()));
+        let is_deletion = new.is_none();
+        let value = new.or_else(|| old.map(Vec::from));
+        varint::put(&mut lock, checksum(value.as_deref()));
+        varint::put(&mut lock, u64::from(is_deletion));
         StoredRow {
-            value: new,
+            value,
             lock: Some(lock),
         }
     }
@@ -125,16 +130,18 @@ impl Lock {
         Ok(Some(Self {
             intent: IntentId(u64::from_be_bytes(reader.array()?)),
             old_value: reader.optional(Reader::bytes)?.map(Vec::from),
-            new_checksum: reader.number()?,
+            checksum: reader.number()?,
+            is_deletion: reader.number()? != 0,
         }))
     }
 
     /// Returns the value that the locked row has while its intent is in this state.
     pub(super) fn value(self, row: &StoredRow, state: State) -> Option<Vec<u8>> {
-        if state == State::Committed || checksum(row.value.as_deref()) != self.new_checksum {
-            return row.value.clone();
+        match state {
+            _ if checksum(row.value.as_deref()) != self.checksum => row.value.clone(),
+            State::Committed => row.value.clone().filter(|_| !self.is_deletion),
+            State::Open | State::Cancelled => self.old_value,
         }
-        self.old_value
     }
 }
 
@@ -175,10 +182,10 @@ mod tests {
             &[2, 28, 1, 7, 1, 8, 1, 0, 16, 1, 7, 1, 8, 0, 6],
         ];
 
-        let lock = Lock::row(IntentId(5), Some(&[9]), None).lock;
+        let lock = Lock::row(IntentId(5), Some(&[9]), Some(Vec::new())).lock;
 
         assert_eq!(plan.encode(), stored.concat());
         assert_eq!(Plan::decode(&stored.concat()), Ok(plan));
-        assert_eq!(lock.unwrap(), [1, 0, 0, 0, 0, 0, 0, 0, 5, 1, 1, 9, 0]);
+        assert_eq!(lock.unwrap(), [1, 0, 0, 0, 0, 0, 0, 0, 5, 1, 1, 9, 1, 0]);
     }
 }

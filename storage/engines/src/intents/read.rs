@@ -29,8 +29,9 @@ pub(crate) async fn visible_value(
             &[(key.clone(), row.clone())],
         )
         .await?;
-        if let Some(left) = Lock::of(&row)?.filter(|left| left.intent == lock.intent) {
-            return Ok(left.value(&row, State::Cancelled));
+        if Lock::of(&row)?.is_some_and(|left| left.intent == lock.intent) {
+            // The old value in the lock does not count if the log has written the row since.
+            row = db.read(key).await?;
         }
     }
     Err(StoreError::io("read a row", "too many concurrent writes"))

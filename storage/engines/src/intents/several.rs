@@ -30,6 +30,7 @@ pub(super) async fn write(
     db: &dyn Partitions,
     rows: &[RowWrite],
 ) -> Result<WriteResult, StoreError> {
+    let mut last = None;
     for attempt in 0..MAX_ATTEMPTS {
         if attempt > 1 {
             db.pause(backoff(attempt - 2)).await;
@@ -37,18 +38,20 @@ pub(super) async fn write(
         // At first, take the old values from the conditions, which usually hold.
         let is_guessed = attempt == 0;
         match old_values(db, rows, is_guessed).await? {
-            Ok(old) => {
-                if let Some(prepared) = Prepared::new(db, rows, old).await?
-                    && prepared.commit().await?
-                {
-                    return Ok(WriteResult::Applied);
+            Ok(old) => match Prepared::new(db, rows, old).await? {
+                Ok(prepared) => {
+                    if prepared.commit().await? {
+                        return Ok(WriteResult::Applied);
+                    }
                 }
-            }
+                Err(Swapped::Refused) => {}
+                Err(failed) => last = Some(failed.into_error()),
+            },
             Err(_) if is_guessed => {}
             Err(conflict) => return Ok(conflict),
         }
     }
-    Err(contended())
+    Err(last.unwrap_or_else(contended))
 }
 
 /// Returns the values of the rows that need a lock, or a conflict.
@@ -82,13 +85,14 @@ async fn old_values(
 }
 
 impl<'a> Prepared<'a> {
-    /// Locks the rows in `old`. The other rows must be plain. Returns `None` if a row has another
-    /// value or is locked, or if a request has failed. This attempt can then never take effect.
+    /// Locks the rows in `old`. The other rows must be plain. The inner error says that a row has
+    /// another value or is locked, or that a request has failed. This attempt can then never take
+    /// effect.
     pub(crate) async fn new(
         db: &'a dyn Partitions,
         rows: &[RowWrite],
         old: OldValues,
-    ) -> Result<Option<Self>, StoreError> {
+    ) -> Result<Result<Self, Swapped>, StoreError> {
         let mut plan = Plan {
             locked: old.keys().cloned().collect(),
             ..Plan::default()
@@ -117,11 +121,10 @@ impl<'a> Prepared<'a> {
             }
             // Never send a lock again: the first request could arrive after the commit.
             if swapped != Swapped::Applied {
-                tracing::debug!(?swapped, "cannot lock rows; starting again");
-                return prepared.cancel().await.map(|()| None);
+                return prepared.cancel().await.map(|()| Err(swapped));
             }
         }
-        Ok(Some(prepared))
+        Ok(Ok(prepared))
     }
 
     /// Returns false if another node has cancelled the write.

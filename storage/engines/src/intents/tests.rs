@@ -279,3 +279,19 @@ fn cancellation_keeps_what_a_node_of_0_7_has_written() {
         is_interrupted
     });
 }
+
+#[test]
+fn node_of_0_7_finds_a_name_taken_until_its_deletion_is_committed() {
+    each_step(|step| {
+        let mut world = World::new(&create(USER_1));
+        let writer = world.start(Action::Write(remove()));
+        let is_interrupted = world.advance(writer, step);
+        let db = world.connection(writer).another();
+
+        let is_free = now(db.read(&key(NAME))).unwrap().value.is_none();
+        assert_eq!(now(db.finish_open_writes()), Ok(true));
+
+        assert!(!is_free || now(db.row(&key(NAME))) == Ok(None));
+        is_interrupted
+    });
+}

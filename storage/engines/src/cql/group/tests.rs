@@ -39,6 +39,7 @@ fn groups_and_singles_move_without_loss() {
             handover_takes_two_updates(&stores, group(2)).await;
             flush_during_release_is_kept(&stores, group(3)).await;
             replay_writes_missing_rows(&stores, group(4)).await;
+            export_writes_missing_rows(&stores, group(14)).await;
             late_record_is_sealed_out(&stores, group(5)).await;
             export_ends_behind_readers(&keyspace, &stores[0], group(6)).await;
             flush_timestamps_stay_current(&keyspace, &stores[0], group(7)).await;
@@ -153,6 +154,16 @@ async fn replay_writes_missing_rows([old, new]: &[CqlStore; 2], group: ShardGrou
     open(new, group).await;
 
     assert!(has(new, chunk.first).await);
+    assert!(is_stored(new, row(group, "said")).await);
+}
+
+async fn export_writes_missing_rows([old, new]: &[CqlStore; 2], group: ShardGroup) {
+    let rows = vec![Entry::Rows(vec![row(group, "said")])];
+    log_only(&*open(old, group).await, rows).await;
+
+    let read = Box::pin(read_view::read_final(&new.shared, group.first()));
+    read.await.unwrap();
+
     assert!(is_stored(new, row(group, "said")).await);
 }
 
@@ -278,33 +289,26 @@ async fn slow_clock_overwrites_rows(keyspace: &TestKeyspace, old: &CqlStore, gro
     }
 }
 
-/// The clocks of all owners are two minutes behind that of the database. The first owner releases
-/// the group, and the second one dies.
+/// The owner's clock is five minutes behind that of the database. The second conditional write comes
+/// from a node that was frozen.
 async fn appends_replace_conditional_writes(keyspace: &TestKeyspace, group: ShardGroup) {
     let write = |value: &str| RowWrite::put(RowKey::new(Table::Contacts, [1], [2]), value.into());
-    let first = keyspace.store().await;
-    first.write(vec![write("4 conditional")]).await.unwrap();
-    let latest = first.latest_clock().await.unwrap().unwrap();
-    let ahead = latest.since(keyspace.clock.now());
-    keyspace.clock.later(ahead);
-    let behind = keyspace.clock.now().since(latest) + Duration::from_secs(120);
+    let other = keyspace.store().await;
+    other.write(vec![write("conditional")]).await.unwrap();
+    let of_database = other.clock().await.unwrap().unwrap();
+    keyspace
+        .clock
+        .later(of_database.since(keyspace.db.clock.now()));
+    let behind = keyspace.db.clock.now().since(of_database) + Duration::from_secs(300);
+    let owner = keyspace.store_behind(behind).await;
+    open(&owner, group).await;
 
-    for (turn, value) in ["3 first", "2 after a release", "1 after a crash"]
-        .iter()
-        .enumerate()
-    {
-        let store = keyspace.store_behind(behind).await;
-        store.write_after(latest);
-        let epoch = open(&store, group).await.epoch;
-        // An owner with more writes than the next one has higher timestamps.
-        for _ in turn..3 {
-            let rows = vec![Entry::Rows(vec![write(value)])];
-            append(&store, group.first(), rows).await.unwrap();
-        }
-        assert!(is_stored(&store, write(value)).await, "{value}");
-        if turn == 0 {
-            store.close_shard(group.first(), epoch).await.unwrap();
-        }
+    for value in ["appended", "again"] {
+        let rows = vec![Entry::Rows(vec![write(value)])];
+        append(&owner, group.first(), rows).await.unwrap();
+        assert!(is_stored(&other, write(value)).await, "{value}");
+        other.write(vec![write("late")]).await.unwrap();
+        assert!(is_stored(&other, write(value)).await, "{value}");
     }
 }
 

@@ -170,7 +170,7 @@ async fn apply(db: &CqlDatabase, key: IntentKey, changes: &[RowIntent]) -> Resul
         if rows.is_empty() || read(db, key).await?.0.is_none() {
             return Ok(());
         }
-        let Some(prepared) = Prepared::new(db, &rows, old).await? else {
+        let Ok(prepared) = Prepared::new(db, &rows, old).await? else {
             continue;
         };
         // Look again while the rows are locked. If this node has stood still, another one may have

@@ -23,6 +23,9 @@ const LIST_COLUMNS: &[Column<NodeReport>] = &[
     ("version", |node| shown(&node.version)),
 ];
 
+const UPGRADE_UNKNOWN: &str = "this node cannot tell whether an upgrade is complete, because it \
+    runs the previous version or its database is slow; ask again, or ask another node";
+
 #[boxed(?Send)]
 pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
@@ -31,7 +34,12 @@ pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
 }
 
 fn text(cluster: &ClusterReport) -> String {
-    let waits = cluster.upgrade_awaits.iter().flatten().map(upgrade_note);
+    let waits = match &cluster.upgrade_awaits {
+        Some(awaited) => awaited.iter().map(upgrade_note).collect(),
+        None if cluster.moving.is_some() => vec![UPGRADE_UNKNOWN.to_owned()],
+        // A single node.
+        None => Vec::new(),
+    };
     let lines = notes(cluster).into_iter().chain(waits);
     let lines: String = lines.map(|line| line + "\n").collect();
     output::table(&cluster.nodes, LIST_COLUMNS) + &lines
@@ -145,6 +153,15 @@ mod tests {
         ] {
             assert!(text.contains(expected), "{text}");
         }
+    }
+
+    #[test]
+    fn node_that_cannot_tell_gives_no_all_clear() {
+        let silent = json!({ "store": "cql", "shards": 1_024, "nodes": [], "moving": 0 });
+        let done = output::merged(silent.clone(), json!({ "upgrade_awaits": [] }));
+
+        assert!(text(&sample(silent)).contains(UPGRADE_UNKNOWN));
+        assert!(!text(&sample(done)).contains("upgrade"));
     }
 
     #[test]

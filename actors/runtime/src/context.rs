@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use zajil_cluster::{Cluster, Ownership};
 use zajil_model::barrier::Confirmations;
@@ -23,9 +25,13 @@ use super::EngineError;
 use super::barrier_log::BarrierLog;
 use super::duties::Duties;
 use super::ids::{IdGenerator, OpenMode, ShardClocks};
-use super::shard_router::{ClusterAccess, RoutedStore, ShardRouter};
+use super::shard_router::{CALL_RETRY_DELAY, ClusterAccess, RoutedStore, ShardRouter};
 use super::stored_format::UpgradeCheck;
 use crate::metrics::Metrics;
+
+/// How long a failed read of the leases is repeated. A database refuses one of two such reads that
+/// meet, or one that meets a renewal.
+const LEASE_READ_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time: twice the
 /// default of `api.max_in_flight`. So only changes whose clients have left can reach it.
@@ -222,7 +228,16 @@ impl NodeContext {
         let Some(cluster) = self.cluster.get() else {
             return Ok(BTreeMap::new());
         };
-        let unreadable = |_| EngineError::Unavailable(problem::leases_unreadable());
-        cluster.lease_rows().await.map_err(unreadable)
+        let until = Instant::now() + LEASE_READ_PATIENCE;
+        loop {
+            match cluster.lease_rows().await {
+                Ok(rows) => return Ok(rows),
+                Err(error) if Instant::now() >= until => {
+                    tracing::debug!(%error, "cannot read the leases");
+                    return Err(EngineError::Unavailable(problem::leases_unreadable()));
+                }
+                Err(_) => sleep(CALL_RETRY_DELAY.mul_f64(1.0 + 3.0 * self.chance())).await,
+            }
+        }
     }
 }

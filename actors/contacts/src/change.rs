@@ -7,6 +7,8 @@ use zajil_model::problem;
 use zajil_storage::{DiskPressure, RowKey};
 use zajil_tasks::boxed;
 
+use crate::find::phones_of;
+use crate::rows::phone_owners;
 use crate::writer::{Job, Key};
 use crate::{ContactError, Contacts};
 
@@ -64,6 +66,21 @@ impl Contacts {
         let refusing = contacts.filter(|contact| !contact.answers.opt_outs().is_empty());
         let ids = refusing.map(|contact| contact.id).collect();
         self.change_each(account, Action::LiftAnswers, ids).await?;
+        Ok(())
+    }
+
+    /// Deletes the phone numbers of a person that an earlier version has stored without a contact.
+    #[boxed]
+    pub async fn free_phones(
+        &self,
+        account: AccountId,
+        person: &[Address],
+    ) -> Result<(), ContactError> {
+        let phones = phones_of(person);
+        let named = phone_owners(self.store(), account, &phones).await?;
+        if named.iter().flatten().count() > self.of_person(account, person).await?.len() {
+            self.change(account, Change::FreePhones(phones)).await?;
+        }
         Ok(())
     }
 

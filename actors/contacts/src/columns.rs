@@ -17,7 +17,7 @@ use crate::{ContactError, Contacts};
 pub const READER_SEARCH_ROWS: u64 = 8_000;
 
 /// Contacts that the writer searches in one turn, while other changes wait.
-const STEP_ROWS: u64 = SCAN_ROWS as u64;
+const STEP_ROWS: u64 = READER_SEARCH_ROWS;
 
 /// The steps of a search that read no full page: its beginning, its last page and its end.
 const FURTHER_STEPS: u64 = 3;
@@ -115,6 +115,7 @@ impl Contacts {
         Ok(Step {
             has_more: names.lacks_holders(),
             writes: vec![row.replace(version, &names)],
+            ..Step::default()
         })
     }
 

@@ -58,9 +58,7 @@ impl Contacts {
         account: AccountId,
         person: &[Address],
     ) -> Result<Vec<Contact>, StoreError> {
-        let spellings = person.iter().flat_map(Address::opt_out_spellings);
-        let phones: BTreeSet<Phone> = spellings.filter_map(|address| address.phone()).collect();
-        self.with_phones(account, &Vec::from_iter(phones)).await
+        self.with_phones(account, &phones_of(person)).await
     }
 
     /// Returns those of the numbers that no contact has. For a large share of the contacts, one
@@ -114,4 +112,11 @@ impl Contacts {
         let confirmed = contacts.map(|(contact, phone)| contact.filter(|own| own.phone == *phone));
         Ok(confirmed.flatten().collect())
     }
+}
+
+/// Returns the phone numbers of a person in every notation.
+pub(crate) fn phones_of(person: &[Address]) -> Vec<Phone> {
+    let spellings = person.iter().flat_map(Address::opt_out_spellings);
+    let phones: BTreeSet<Phone> = spellings.filter_map(|address| address.phone()).collect();
+    Vec::from_iter(phones)
 }

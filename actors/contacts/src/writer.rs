@@ -75,6 +75,8 @@ pub(crate) struct Key(ExportedRow);
 #[derive(Default)]
 pub(crate) struct Step {
     pub(crate) writes: Vec<RowWrite>,
+    /// Changes that must come first. They take this turn, and the job is submitted again.
+    pub(crate) changes: Vec<Change>,
     pub(crate) has_more: bool,
 }
 

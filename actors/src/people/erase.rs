@@ -3,8 +3,10 @@
 //! The erasure is put in force first, which needs only the store. Some later steps need the owners
 //! of shards. They delay no other step, and a [duty](super::unfinished) repeats them if they fail.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 use zajil_model::address::Address;
 use zajil_model::clock_watch::MAX_STEP;
 use zajil_model::contact::Action;
@@ -25,6 +27,13 @@ use crate::rows::{read_all, run_all};
 use crate::runtime::duties::Duty as _;
 use crate::runtime::shard_router::CALL_TIMEOUT;
 use crate::runtime::{Barrier, EngineError};
+
+/// The name of the step that deletes contacts.
+const CONTACTS: &str = "contacts";
+
+/// How long a node keeps asking for the writer of contacts after it has answered a request. A takeover
+/// is much shorter. After that, the erasure is left to the duty.
+const WRITER_PATIENCE: Duration = Duration::from_secs(120);
 
 /// What an erasure has removed.
 #[derive(Debug, Default)]
@@ -113,7 +122,12 @@ impl People {
                 .set(&*people.node.store, &erasure)
                 .await?;
             let work = people.carry_out(account, key, &mut erasure, Some(&request));
-            Ok(Box::pin(work).await.0)
+            let (erased, _) = Box::pin(work).await;
+            if has_deadline && erased.barrier.missing.iter().any(|step| step == CONTACTS) {
+                let later = people.clone().delete_contacts_soon(account, erasure);
+                people.node.duties.spawn(later);
+            }
+            Ok(erased)
         };
         self.node.run_to_end(erase).await?
     }
@@ -206,7 +220,7 @@ impl People {
         erased.note("outbound", entered)
             & erased.note("inbound", inbound)
             & erased.note("callbacks", callbacks)
-            & erased.note("contacts", contacts)
+            & erased.note(CONTACTS, contacts)
     }
 
     /// Cancels the waiting messages that the search has found. If it has missed one, the instance
@@ -271,6 +285,20 @@ impl People {
         read_all(keys.into_iter().map(delete)).await.map(drop)
     }
 
+    /// Deletes the contacts as soon as they have a writer again. The duty may take minutes to find
+    /// the erasure, and an import in that time would change the old contact instead of creating one.
+    async fn delete_contacts_soon(self, account: AccountId, erasure: Erasure) {
+        let until = Instant::now() + WRITER_PATIENCE;
+        while Instant::now() < until
+            && self
+                .delete_contacts(account, &erasure, &mut 0)
+                .await
+                .is_err()
+        {
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
     async fn delete_contacts(
         &self,
         account: AccountId,
@@ -287,7 +315,7 @@ impl People {
                 .await?;
             *count += 1;
         }
-        Ok(())
+        self.contacts.free_phones(account, &erasure.addresses).await
     }
 }
 

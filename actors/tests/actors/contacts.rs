@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
-use zajil_actors::contacts::{ContactError, ContactFilter, Contacts, Mode};
+use zajil_actors::contacts::{ContactError, ContactFilter, Contacts, ListRow, Mode, RowContent};
 use zajil_actors::directory::PageRequest;
 use zajil_actors::engine::dispatch::WriteContacts;
 use zajil_actors::runtime::shard_router::CALL_TIMEOUT;
 use zajil_model::column::Columns;
+use zajil_model::column::consent::Answers;
 use zajil_model::contact::import::{ImportOptions, ImportRow, RowOutcome};
 use zajil_model::contact::{Contact, ContactChange, NewContact};
 use zajil_model::id::AccountId;
@@ -228,6 +229,54 @@ async fn without_an_owner_reads_work_and_changes_are_unavailable() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn erased_contact_goes_as_soon_as_it_has_a_writer() {
+    let shop = Shop::new().await;
+    let node = shop.others[0];
+    shop.import(node, 0..1, 1).await.unwrap();
+    shop.faults.refuse_appends_after(Some(0));
+    let (people, person) = (shop.cluster.engine(node).people(), phone(0).into());
+    let erased = people.erase(shop.account, &person, "test", None).await;
+    assert_eq!(erased.unwrap().barrier.missing, ["contacts"]);
+
+    sleep(Duration::from_secs(20)).await;
+    shop.faults.refuse_appends_after(None);
+    sleep(Duration::from_secs(3)).await;
+
+    assert_eq!(shop.contact(node, 0).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn import_during_an_unfinished_erasure_stays() {
+    let shop = Shop::new().await;
+    let (node, account) = (shop.others[0], shop.account);
+    shop.import(node, 0..1, 1).await.unwrap();
+    shop.faults.refuse_appends_after(Some(0));
+    let (engine, person) = (shop.cluster.engine(node), phone(0).into());
+    let erased = engine.people().erase(account, &person, "test", None).await;
+    assert_eq!(erased.unwrap().barrier.missing, ["contacts"]);
+    sleep(Duration::from_secs(180)).await;
+    shop.faults.refuse_appends_after(None);
+
+    let row = ListRow {
+        person,
+        answers: Answers::default(),
+        content: RowContent::Taken(member(0, 2), Vec::new()),
+    };
+    let rows = engine
+        .contacts()
+        .import_rows(account, ImportOptions::default(), Mode::Store);
+    let mut import = rows.of_list(engine.opt_outs(), None, &|_| {});
+    import.import(vec![row]).await.unwrap();
+    let people = shop.cluster.engine(shop.owner).people();
+    people.finish_erasures().await.unwrap();
+
+    assert_eq!(import.counts.added, 1);
+    for (group, size) in [(None, 1), (Some(1), 0), (Some(2), 1)] {
+        assert_eq!(shop.size(node, group).await, size);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn erasure_without_a_writer_is_finished_later() {
     let shop = Shop::new().await;
     let (node, account) = (shop.others[0], shop.account);
@@ -247,7 +296,8 @@ async fn erasure_without_a_writer_is_finished_later() {
             .contains(&"contacts".to_owned())
     );
     assert!(began.elapsed() < CALL_TIMEOUT * 3 / 2);
-    sleep(CALL_TIMEOUT * 2).await;
+    // The node that took the request has given up.
+    sleep(Duration::from_secs(180)).await;
     assert!(shop.contact(node, 0).await.is_some());
     shop.faults.refuse_appends_after(None);
     let people = shop.cluster.engine(shop.owner).people();

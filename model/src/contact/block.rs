@@ -2,6 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
+use super::import::ImportRow;
 use super::{Change, Contact, ContactGroup, notations};
 use crate::column::ColumnNames;
 use crate::column::consent::{Answers, ImportTag};
@@ -119,8 +120,12 @@ impl Block {
             Change::Import(_, rows) => {
                 let creating = rows.iter().filter(|row| row.creates);
                 // An earlier change may delete the contact of a row.
+                let is_new = |row: &ImportRow| {
+                    let known = self.contact_of(row.contact.phone);
+                    known.is_none_or(|contact| row.finds_erased(contact))
+                };
                 creating
-                    .filter(|row| changes.len() > 1 || self.contact_of(row.contact.phone).is_none())
+                    .filter(|row| changes.len() > 1 || is_new(row))
                     .count()
             }
             Change::Create(_) | Change::NameGroup(None, _) | Change::EnsureGroup(_) => 1,

@@ -21,6 +21,8 @@ pub enum Change {
         before: Option<Box<Contact>>,
         after: Option<Box<Contact>>,
     },
+    /// Forgets those of the phone numbers whose contact an earlier version has failed to store.
+    FreePhones(Vec<Phone>),
     /// Names or renames a group. Without an id, it gets a new one.
     NameGroup(Option<i64>, String),
     /// Finds the group with a name, and creates it if there is none.
@@ -88,6 +90,7 @@ impl Change {
             Self::Update(_, change) => Vec::from_iter(change.phone),
             Self::Import(_, rows) => rows.iter().map(|row| row.contact.phone).collect(),
             Self::Replace { after, .. } => after.iter().map(|new| new.phone).collect(),
+            Self::FreePhones(phones) => phones.clone(),
             _ => Vec::new(),
         }
     }
@@ -117,7 +120,10 @@ impl Change {
     /// Whether the block must know the names of the account's columns.
     pub const fn needs_column_names(&self) -> bool {
         !(self.needs_group_names()
-            || matches!(self, Self::Each(Action::Group(..) | Action::Delete, _)))
+            || matches!(
+                self,
+                Self::Each(Action::Group(..) | Action::Delete, _) | Self::FreePhones(_)
+            ))
     }
 
     pub const fn needs_group_names(&self) -> bool {

@@ -105,4 +105,12 @@ impl Contact {
             self.imported_marks.retain_among(&in_force);
         }
     }
+
+    /// Keeps the stop marks of another contact of the same person in force.
+    pub fn keep_marks_of(&mut self, other: &Self) {
+        let theirs = other.answers.with_marks_of(&mut other.cells());
+        let mut answers = std::mem::take(&mut self.answers);
+        answers.keep_unstored_marks(&theirs, &mut self.cells());
+        self.answers = answers;
+    }
 }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{Contact, LABEL, NAME, NewContact};
 use crate::column::CellChange;
 use crate::column::consent::{Answers, ImportTag, Question, Reply};
+use crate::time::Timestamp;
 
 mod counts;
 
@@ -27,6 +28,8 @@ pub struct ImportRow {
     pub answers: Answers,
     /// False for a row that the import leaves out, and that only brings its no.
     pub creates: bool,
+    /// If the person was erased: the first time that the erasure does not cover.
+    pub after_erasure: Option<Timestamp>,
 }
 
 /// What one row did.
@@ -62,7 +65,16 @@ impl From<NewContact> for ImportRow {
             further_groups: Vec::new(),
             answers: Answers::default(),
             creates: true,
+            after_erasure: None,
         }
+    }
+}
+
+impl ImportRow {
+    /// Whether an unfinished erasure has still to delete a contact. The row must not change such a
+    /// contact, or it would be deleted with it.
+    pub(super) fn finds_erased(&self, contact: &Contact) -> bool {
+        self.after_erasure.is_some_and(|at| contact.created_at < at)
     }
 }
 

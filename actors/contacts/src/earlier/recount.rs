@@ -2,22 +2,26 @@
 //! phone numbers and the names of columns.
 //!
 //! Versions up to 0.3 write no index, and in a database, versions up to 0.7 may have taken back a
-//! part of a write. The contacts are the truth. The first pass reads them, counts them and adds what
-//! is missing. The second pass removes the entries that their contact does not confirm, and counts
-//! the others. Each step is a turn of the writer, so contacts can change in between.
+//! part of a write. The contacts are the truth. The first pass reads them, counts them, adds what is
+//! missing, and unites contacts that have the same phone number. The second pass removes the entries
+//! that their contact does not confirm, and counts the others. Each step is a turn of the writer, so
+//! contacts can change in between.
 
 use std::collections::BTreeSet;
 
+use rustc_hash::FxHashMap;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
-use zajil_model::contact::Contact;
 use zajil_model::contact::recount::{GroupBucket, Recount, count_part};
+use zajil_model::contact::{Change, Contact};
 use zajil_model::id::{AccountId, ContactId};
+use zajil_model::phone::Phone;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::Way;
 use crate::Contacts;
+use crate::restore::unite;
 use crate::rows::index::{ENTRY, SIZE_PARTITIONS, bucket, entry_row, size_row};
 use crate::rows::{MEMBERS, SIZES, partitions, phone_owners, phone_row, read};
 use crate::writer::{AccountRows, Job, Step};
@@ -60,6 +64,9 @@ pub const INDEXING: TypedTable<AccountId, (), Vec<u8>> = TypedTable::plain(
 /// Buckets that one step checks at most. Each takes a few requests, one after the other.
 const STEP_BUCKETS: usize = 16;
 
+/// Memberships after which a step of the first pass ends, so that other changes wait only briefly.
+const STEP_MEMBERSHIPS: usize = 2 * SCAN_ROWS;
+
 impl Contacts {
     /// Switches to one writer when that is due, and returns whether all accounts are recounted.
     #[boxed]
@@ -100,15 +107,22 @@ impl Contacts {
     pub(crate) async fn recount_step(&self, account: AccountId) -> Result<Step, StoreError> {
         self.store().disk_pressure().require_none()?;
         let mut own = AccountRows::read_with(self.store(), account, true, false).await?;
-        let (mut recount, mut writes) = (own.recount.take().unwrap_or(Recount::BEGIN), Vec::new());
-        self.count_contacts(&mut own, &mut recount, &mut writes)
+        let (mut recount, mut step) = (
+            own.recount.take().unwrap_or(Recount::BEGIN),
+            Step::default(),
+        );
+        self.count_contacts(&mut own, &mut recount, &mut step)
             .await?;
-        self.count_members(account, &mut recount, &mut writes)
+        if !step.changes.is_empty() {
+            step.has_more = true;
+            return Ok(step);
+        }
+        self.count_members(account, &mut recount, &mut step.writes)
             .await?;
-        let has_more = recount != Recount::Done;
+        step.has_more = recount != Recount::Done;
         own.recount = Some(recount);
-        writes.extend(own.into_writes(None));
-        Ok(Step { writes, has_more })
+        step.writes.extend(own.into_writes(None));
+        Ok(step)
     }
 
     async fn recount_account(&self, account: AccountId) -> Result<(), EngineError> {
@@ -120,7 +134,7 @@ impl Contacts {
         &self,
         own: &mut AccountRows,
         recount: &mut Recount,
-        writes: &mut Vec<RowWrite>,
+        step: &mut Step,
     ) -> Result<(), StoreError> {
         let Recount::Contacts { last, counts } = recount else {
             return Ok(());
@@ -135,8 +149,16 @@ impl Contacts {
                 counted: None,
             };
         } else {
-            let limits = self.limits();
-            for some in page.chunks(limits.items) {
+            let (room, mut rest, mut read) = (self.limits().block.rows / 2, &page[..], 0);
+            let mut named = FxHashMap::default();
+            while !rest.is_empty() && step.writes.len() < room && read < STEP_MEMBERSHIPS {
+                let (before, mut count) = (read, 0);
+                while count < rest.len() && count + (read - before) < room {
+                    read += rest[count].1.groups().count();
+                    count += 1;
+                }
+                let some;
+                (some, rest) = rest.split_at(count);
                 let columns = some.iter().map(|(id, contact)| (*id, &contact.columns));
                 own.names.note_contacts(&Vec::from_iter(columns));
                 for (id, contact) in some {
@@ -144,11 +166,9 @@ impl Contacts {
                     counts[count_part(*id)] += 1;
                     *last = Some(*id);
                 }
-                writes.extend(self.missing_entries(own, some).await?);
-                writes.extend(self.missing_phones(own.account, some).await?);
-                if writes.len() >= limits.block.rows / 2 {
-                    break;
-                }
+                step.writes.extend(self.missing_entries(own, some).await?);
+                self.check_phones(own.account, some, step, &mut named)
+                    .await?;
             }
         }
         Ok(())
@@ -178,29 +198,39 @@ impl Contacts {
         Ok(entries.chain(sizes).collect())
     }
 
-    async fn missing_phones(
+    /// Adds the missing rows of phone numbers to a step, or the changes that unite two contacts.
+    /// `named` has the contacts that get their row in this step.
+    async fn check_phones(
         &self,
         account: AccountId,
         contacts: &[(ContactId, Contact)],
-    ) -> Result<Vec<RowWrite>, StoreError> {
+        step: &mut Step,
+        named: &mut FxHashMap<Phone, ContactId>,
+    ) -> Result<(), StoreError> {
         let phones = Vec::from_iter(contacts.iter().map(|(_, contact)| contact.phone));
-        let (owners, mut writes) = (phone_owners(self.store(), account, &phones), Vec::new());
-        for ((id, contact), owner) in contacts.iter().zip(owners.await?) {
-            let other = match owner {
+        let owners = phone_owners(self.store(), account, &phones).await?;
+        for ((id, contact), owner) in contacts.iter().zip(owners) {
+            let other = match named.get(&contact.phone).copied().or(owner) {
                 Some(owner) if owner == *id => continue,
                 Some(owner) => self.get(account, owner).await?,
                 None => None,
             };
-            match other.filter(|other| other.phone == contact.phone) {
-                Some(other) => tracing::warn!(
-                    %account, contact = %id, other = %other.id,
-                    "two contacts have the same phone number, and imports change only the other one: \
-                     compare them, and delete this one"
-                ),
-                None => writes.push(phone_row(account, contact.phone).put(id)),
+            if let Some(other) = other.filter(|other| other.phone == contact.phone) {
+                // A third contact with this number has its turn when the step is repeated.
+                if step.changes.iter().any(|change| change.ids() == [other.id]) {
+                    continue;
+                }
+                tracing::warn!(
+                    %account, kept = %other.id, deleted = %id,
+                    "uniting two contacts that have the same phone number"
+                );
+                step.changes.extend(union(other, contact.clone()));
+            } else {
+                named.insert(contact.phone, *id);
+                step.writes.push(phone_row(account, contact.phone).put(id));
             }
         }
-        Ok(writes)
+        Ok(())
     }
 
     async fn count_members(
@@ -264,6 +294,19 @@ impl Contacts {
         }
         Ok(rows.len())
     }
+}
+
+/// Returns the changes that leave one contact of two. It has the groups, every no and every stop
+/// mark of both.
+fn union(kept: Contact, duplicate: Contact) -> [Change; 2] {
+    let mut united = unite(&kept, &duplicate).unwrap_or_else(|| kept.clone());
+    united.keep_marks_of(&kept);
+    united.keep_marks_of(&duplicate);
+    let replace = |before, after: Option<_>| Change::Replace {
+        before: Some(Box::new(before)),
+        after: after.map(Box::new),
+    };
+    [replace(kept, Some(united)), replace(duplicate, None)]
 }
 
 #[cfg(test)]

@@ -84,6 +84,7 @@ impl ListImport<'_> {
             let applied = self.opt_outs.apply_answers(account, &weighed).await;
             applied.inspect_err(|_| self.report_doubt())?;
         }
+        let erasures = self.opt_outs.list().suppressions(account).await?;
         let (mut rows, mut said) = (Vec::new(), Vec::new());
         for mut row in block {
             self.counts.declined += u64::from(!row.answers.opt_outs().is_empty());
@@ -105,6 +106,7 @@ impl ListImport<'_> {
                 further_groups,
                 answers: row.answers,
                 creates,
+                after_erasure: erasures.after_erasure(&row.person),
             });
         }
         let outcomes = self.rows.import(rows).await;

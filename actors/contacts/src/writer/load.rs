@@ -46,10 +46,8 @@ impl Contacts {
         self.load_phones(account, &phones, block).await?;
         for change in changes {
             if let Change::Import(options, _) = change {
-                let mut strangers = change.phones();
-                strangers.retain(|phone| block.contact_of(*phone).is_none());
                 let (import, today) = ((account, options.import), self.0.node.clock.now().day());
-                left_out::load(self.store(), import, &strangers, today, block).await?;
+                left_out::load(self.store(), import, &change.phones(), today, block).await?;
             }
         }
         Ok(Loaded {

@@ -35,6 +35,10 @@ impl Contacts {
             }
         }
         let (writes, answers) = if changes.is_empty() {
+            if !step.changes.is_empty() {
+                let first = step.changes.into_iter().map(|change| (change, None));
+                step.writes = self.decide(account, first.collect(), true).await?.0;
+            }
             let (done, has_more) = (Ok(Done::default()), step.has_more);
             (step.writes, vec![Answer { done, has_more }])
         } else {

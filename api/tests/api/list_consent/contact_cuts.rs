@@ -112,3 +112,34 @@ async fn left_out_row_stops_the_contact_that_a_later_request_creates() {
 
     assert_eq!(club_reached(&server, "marketing").await, [3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn overlapping_import_makes_no_row_lose_its_no() {
+    let server = with_club(0).await;
+    let of = async |import: &str, person, cells: &str| {
+        let row = format!("{cells} ?? only=City%3DAbha&import_id={import}");
+        say(&server, person, &row).await;
+    };
+    let answers = [
+        ("Status=Blocked", "Status=Active"),
+        ("Accepts Marketing=no", "Accepts Marketing=yes"),
+        ("Accepts SMS Marketing=no", "Accepts SMS Marketing=yes"),
+    ];
+    for (person, (no, yes)) in (1..).zip(answers) {
+        for (import, cell) in [("first", no), ("other", no), ("first", yes)] {
+            of(import, person, &format!("City=Abha & {cell}")).await;
+        }
+    }
+    of("first", 4, "City=Riyadh & Status=Blocked").await;
+    of("other", 4, "City=Abha").await;
+    for person in [4, 5] {
+        of("first", person, "City=Abha & Status=Active").await;
+    }
+    assert_eq!(club_reached(&server, "marketing").await, [5]);
+
+    for (person, (_, yes)) in (1..).zip(answers) {
+        of("later", person, &format!("City=Abha & {yes}")).await;
+    }
+
+    assert_eq!(club_reached(&server, "marketing").await, [1, 2, 3, 5]);
+}

@@ -27,6 +27,10 @@ crate::listed_enum! {
     }
 }
 
+/// Number of imports that an answer remembers. An import is forgotten too early only if so many others
+/// give the same person the same answer while it runs.
+const MAX_IMPORTS: usize = 4;
+
 /// Tells imports apart, because a yes does not lift a no of the same import.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ImportTag(u32);
@@ -37,8 +41,8 @@ pub struct Answer {
     /// Empty unless each column is a question of its own. It has only small letters and digits.
     pub(super) column: String,
     pub reply: Reply,
-    /// For a no: the last import that gave it.
-    pub(super) import: Option<ImportTag>,
+    /// The last imports that gave this answer, the oldest first. Imports can overlap.
+    pub(super) imports: Vec<ImportTag>,
 }
 
 impl ImportTag {
@@ -58,7 +62,7 @@ impl Answer {
             question,
             column: String::new(),
             reply,
-            import: None,
+            imports: Vec::new(),
         }
     }
 
@@ -94,8 +98,16 @@ impl Answer {
             question,
             column: mark_name(column),
             reply: *Reply::ALL.iter().find(|own| is(own.label(), reply))?,
-            import: u32::from_str_radix(import.trim(), 16).ok().map(ImportTag),
+            imports: Vec::from_iter(u32::from_str_radix(import.trim(), 16).map(ImportTag)),
         })
+    }
+
+    /// Notes that further imports have given the same answer.
+    pub(super) fn add_imports(&mut self, later: &[ImportTag]) {
+        self.imports.retain(|import| !later.contains(import));
+        self.imports.extend(later);
+        let excess = self.imports.len().saturating_sub(MAX_IMPORTS);
+        self.imports.drain(..excess);
     }
 
     pub(super) fn has_subject_of(&self, other: &Self) -> bool {
@@ -120,14 +132,18 @@ impl Answer {
     }
 }
 
-/// The alternate form `{:#}` includes the import.
+/// The alternate form `{:#}` repeats the answer for each import, which earlier versions can read too.
 impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.subject(), self.reply.label())?;
-        match self.import {
-            Some(ImportTag(tag)) if f.alternate() => write!(f, "#{tag:x}"),
-            _ => Ok(()),
+        let (subject, reply) = (self.subject(), self.reply.label());
+        if !f.alternate() || self.imports.is_empty() {
+            return write!(f, "{subject}={reply}");
         }
+        for (place, ImportTag(tag)) in self.imports.iter().enumerate() {
+            let separator = if place == 0 { "" } else { "; " };
+            write!(f, "{separator}{subject}={reply}#{tag:x}")?;
+        }
+        Ok(())
     }
 }
 

@@ -35,7 +35,15 @@ impl Answers {
 
     /// Leaves out the parts that are no answers.
     pub fn parse(text: &str) -> Self {
-        Self(text.split(';').filter_map(Answer::parse).collect())
+        let mut all = Vec::from_iter(text.split(';').filter_map(Answer::parse));
+        all.dedup_by(|later, first| {
+            let is_repeated = later.has_subject_of(first) && later.reply == first.reply;
+            if is_repeated {
+                first.add_imports(&later.imports);
+            }
+            is_repeated
+        });
+        Self(all)
     }
 
     pub const fn is_empty(&self) -> bool {
@@ -54,6 +62,13 @@ impl Answers {
     #[must_use]
     pub fn refusals(&self) -> Self {
         self.only(&|answer| answer.reply == Reply::No)
+    }
+
+    /// Returns the marks of a row, and each no that its import has given.
+    #[must_use]
+    pub fn refusals_by(&self, import: ImportTag) -> Self {
+        let is_own = |no: &Answer| no.question == Question::Mark || no.imports.contains(&import);
+        self.refusals().only(&is_own)
     }
 
     /// Returns the answers that opt their person out of marketing.
@@ -77,17 +92,16 @@ impl Answers {
     /// Returns the stop marks that an import has [noted](Self::note_marks).
     #[must_use]
     pub fn marks_of(&self, import: ImportTag) -> Self {
-        let mut marks = self.only(&|answer| answer.import == Some(import));
-        marks.0.iter_mut().for_each(|mark| mark.import = None);
+        let mut marks = self.only(&|answer| answer.imports.contains(&import));
+        marks.0.iter_mut().for_each(|mark| mark.imports.clear());
         marks
     }
 
-    /// Notes the stop marks of a row with their import, in place of those of earlier imports.
+    /// Notes the stop marks of a row with their import.
     pub fn note_marks(&mut self, row: &Self, import: ImportTag) {
         for mark in row.marks().0 {
-            self.0.retain(|earlier| !earlier.has_subject_of(&mark));
-            let import = Some(import);
-            self.add(Answer { import, ..mark });
+            let imports = vec![import];
+            self.add(Answer { imports, ..mark });
         }
     }
 
@@ -155,7 +169,6 @@ impl Answers {
             }
         }
         for no in row.iter().filter(|answer| answer.reply == Reply::No) {
-            self.0.retain(|earlier| !earlier.has_subject_of(no));
             self.add(no.clone());
         }
     }
@@ -207,6 +220,9 @@ impl Answers {
             .binary_search_by(|known| (known.question, known.column.as_str()).cmp(&subject));
         match place {
             Ok(place) if answer.reply > self.0[place].reply => self.0[place] = answer,
+            Ok(place) if answer.reply == self.0[place].reply => {
+                self.0[place].add_imports(&answer.imports);
+            }
             Ok(_) => {}
             Err(place) => {
                 self.0.insert(place, answer);
@@ -270,7 +286,8 @@ pub(super) fn is_mark(column: &str, text: &str) -> bool {
 
 /// Whether an answer that is not a no takes the place of an earlier one.
 fn replaces(answer: &Answer, earlier: &Answer) -> bool {
-    let is_same_import = earlier.import.is_some() && earlier.import == answer.import;
+    let mut imports = answer.imports.iter();
+    let is_same_import = imports.any(|import| earlier.imports.contains(import));
     answer.asks_again(earlier)
         && match earlier.reply {
             Reply::No => answer.reply == Reply::Yes && !is_same_import,

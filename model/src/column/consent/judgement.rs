@@ -110,7 +110,7 @@ impl<'r> Judgement<'r> {
         let mut answers = Answers::default();
         for answer in self.statements.iter().flat_map(|said| &said.answer) {
             answers.add(Answer {
-                import: (answer.question != Question::Mark).then_some(import),
+                imports: Vec::from_iter((answer.question != Question::Mark).then_some(import)),
                 ..answer.clone()
             });
         }

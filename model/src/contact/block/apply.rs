@@ -1,6 +1,6 @@
 //! Applies one change to a block.
 
-use super::Block;
+use super::{Block, set};
 use crate::column::Columns;
 use crate::contact::{
     Action, Change, Contact, ContactChange, ContactGroup, Done, Membership, NewContact, groups,
@@ -28,6 +28,13 @@ impl Block {
             Change::Each(action, ids) => return self.change_each(action, ids),
             Change::Replace { before, after } => {
                 done.changed = u64::from(self.replace(before.as_deref(), after.map(|new| *new)));
+            }
+            Change::FreePhones(phones) => {
+                for phone in phones {
+                    if self.owner(phone).is_none() {
+                        set(&mut self.phones, phone, None);
+                    }
+                }
             }
             Change::NameGroup(id, name) => done.group = Some(self.name_group(id, name)?),
             Change::EnsureGroup(name) => {

@@ -40,25 +40,29 @@ impl Block {
         options: ImportOptions,
         mut row: ImportRow,
     ) -> (Option<ContactId>, RowOutcome) {
-        let known = self.contact_of(row.contact.phone).cloned();
+        let mut known = self.contact_of(row.contact.phone).cloned();
+        if let Some(erased) = known.take_if(|contact| row.finds_erased(contact)) {
+            self.put(erased.id, None);
+        }
         let is_new = known.is_none();
-        if is_new {
-            let person = (options.import, row.contact.phone.duplicate_key());
-            if let Some(refusals) = self.left_out.get(&person).and_then(Tracked::current) {
-                row.answers.include(refusals);
+        // Also for a known contact, which another request may have created since the left-out row.
+        let person = (options.import, row.contact.phone.duplicate_key());
+        if let Some(refusals) = self.left_out.get(&person).and_then(Tracked::current) {
+            row.answers.include(refusals);
+        }
+        if is_new && !row.creates {
+            // An opt-out remembers the other refusals for the person's later rows.
+            let refusals = row.answers.refusals_by(options.import);
+            if refusals != refusals.opt_outs() {
+                self.rows += 1;
+                set(&mut self.left_out, person, Some(refusals));
             }
-            if !row.creates {
-                // An opt-out remembers the other refusals for the person's later rows.
-                if row.answers.refusals() != row.answers.opt_outs() {
-                    self.rows += 1;
-                    set(&mut self.left_out, person, Some(row.answers.refusals()));
-                }
-                return (None, RowOutcome::default());
-            }
+            return (None, RowOutcome::default());
         }
         let mut contact = known.unwrap_or_else(|| {
             let id = self.new_id();
-            row.contact.without_columns(id, self.now)
+            let now = row.after_erasure.map_or(self.now, |at| at.max(self.now));
+            row.contact.without_columns(id, now)
         });
         let (id, outcome) = (contact.id, options.merge(row, &mut contact, is_new));
         self.put(id, Some(contact));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use zajil_actors::contacts::rows::{COUNTS, FIRST, MEMBERS, NAMES, PHONES, SIZES};
-use zajil_model::contact::Action;
+use zajil_model::contact::{Action, NewContact};
 use zajil_storage::{RowKey, RowStore as _, RowWrite};
 
 use super::shop::{Shop, row};
@@ -100,11 +100,54 @@ async fn deleted_duplicate_leaves_the_number_to_the_other_contact() {
     let lost = RowWrite::delete(PHONES.row(number, ()).key);
     shop.faults.write(vec![lost]).await.unwrap();
     shop.import(0..1, 1).await.unwrap();
-    shop.recount().await.unwrap();
     let second = shop.contact(0).await;
 
     shop.contacts.delete(shop.account, first.id).await.unwrap();
 
     assert_ne!(first.id, second.id);
     assert_eq!((shop.contact(0).await, shop.count().await), (second, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn recount_unites_duplicates_and_keeps_their_marks() {
+    for keeps_last_number in [true, false] {
+        let shop = Shop::not_recounted().await;
+        for (group, status) in [(1, "Active"), (2, "Blocked"), (3, "Active")] {
+            let copy = NewContact {
+                group_id: Some(group),
+                ..row(0, &[("Status", status)])
+            };
+            let is_lost: fn(&RowKey) -> bool = match group {
+                3 if keeps_last_number => |_| false,
+                _ => |key| PHONES.declaration.has_key(key),
+            };
+            shop.without(is_lost, shop.store(vec![copy])).await;
+        }
+        assert_eq!(shop.count().await, 3);
+
+        shop.recount().await.unwrap();
+
+        let united = shop.contact(0).await;
+        let is_blocked = united.columns.get("Status") == Some("Blocked");
+        assert!(is_blocked || united.answers.has_marks(), "{united:?}");
+        let sizes = [shop.size(1).await, shop.size(2).await, shop.size(3).await];
+        assert_eq!((shop.count().await, sizes), (1, [1; 3]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn phone_number_without_a_contact_can_be_erased() {
+    let shop = Shop::not_recounted().await;
+    shop.without(|key| FIRST.declaration.has_key(key), shop.import(0..1, 1))
+        .await;
+    shop.import(1..2, 1).await.unwrap();
+    let people = [phone(0).into(), phone(1).into()];
+
+    let freed = shop.contacts.free_phones(shop.account, &people).await;
+
+    assert_eq!(freed, Ok(()));
+    for (person, is_kept) in [(0, false), (1, true)] {
+        let row = PHONES.row((shop.account, phone(person).digits()), ());
+        assert_eq!(row.get(&*shop.faults).await.unwrap().is_some(), is_kept);
+    }
 }

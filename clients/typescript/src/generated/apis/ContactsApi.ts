@@ -176,7 +176,7 @@ export interface ImportContactsRequest {
      */
     update_names?: boolean;
     /**
-     * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+     * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
      */
     import_id?: string;
     /**

@@ -3497,7 +3497,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3520,7 +3520,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
@@ -3619,7 +3619,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3642,7 +3642,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
@@ -3741,7 +3741,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[models.DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3764,7 +3764,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]

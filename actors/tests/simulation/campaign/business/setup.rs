@@ -154,7 +154,8 @@ async fn create_drafts(
         };
         engine.contacts().create(account, new)
     };
-    try_join_all((0..CONTACTS).map(create_contact)).await?;
+    let created = try_join_all((0..CONTACTS).map(create_contact)).await;
+    created.map_err(zajil_model::problem::Problem::from)?;
     let group = Audience {
         groups: vec![GROUP],
         ..Audience::default()

@@ -8,7 +8,8 @@ use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::RowKey;
 use zajil_tasks::boxed;
 
-use crate::rows::{FIRST, FURTHER, GROUPS};
+use crate::rows::GROUPS;
+use crate::rows::partitions::{FIRST, FURTHER};
 use crate::writer::{Job, Key};
 use crate::{ContactError, Contacts};
 

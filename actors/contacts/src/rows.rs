@@ -9,16 +9,15 @@ use zajil_model::id::{AccountId, ContactId};
 use zajil_model::phone::Phone;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
-pub(crate) mod generations;
-pub(crate) mod index;
-pub(crate) mod left_out;
+pub mod generations;
+pub mod index;
+pub mod left_out;
 pub(crate) mod newest_first;
-pub(crate) mod partitions;
+pub mod partitions;
 
-pub use generations::STARTS;
-pub use index::{MEMBERS, SIZES};
-pub use left_out::LEFT_OUT;
-pub use partitions::{FIRST, FURTHER, SPREAD};
+use generations::STARTS;
+use index::{MEMBERS, SIZES};
+use partitions::{FIRST, FURTHER, SPREAD};
 
 /// Keeps the phone numbers of an account's contacts unique.
 pub const PHONES: TypedTable<(AccountId, u64), (), ContactId> = TypedTable::plain(

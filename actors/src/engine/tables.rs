@@ -93,8 +93,8 @@ const GROUPS: &[(Carry, &[(Declaration, Owner)])] = &[
     (
         Carry::AsContact,
         &[
-            (contacts::rows::FIRST.declaration, InPartition),
-            (contacts::rows::FURTHER.declaration, InPartition),
+            (contacts::rows::partitions::FIRST.declaration, InPartition),
+            (contacts::rows::partitions::FURTHER.declaration, InPartition),
             (contacts::rows::GROUPS.declaration, InPartition),
         ],
     ),
@@ -287,13 +287,13 @@ const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
     (contacts::earlier::recount::INDEXING.declaration, MARK),
     (contacts::earlier::recount::RECOUNT.declaration, MARK),
     (contacts::rows::COUNTS.declaration, InPartition),
-    (contacts::rows::LEFT_OUT.declaration, InSort),
-    (contacts::rows::MEMBERS.declaration, InPartition),
+    (contacts::rows::left_out::LEFT_OUT.declaration, InSort),
+    (contacts::rows::index::MEMBERS.declaration, InPartition),
     (contacts::rows::NAMES.declaration, InPartition),
     (contacts::rows::PHONES.declaration, InPartition),
-    (contacts::rows::SIZES.declaration, InPartition),
-    (contacts::rows::SPREAD.declaration, InPartition),
-    (contacts::rows::STARTS.declaration, InPartition),
+    (contacts::rows::index::SIZES.declaration, InPartition),
+    (contacts::rows::partitions::SPREAD.declaration, InPartition),
+    (contacts::rows::generations::STARTS.declaration, InPartition),
 ];
 
 const BOOKKEEPING: &[(Declaration, Owner)] = &[

@@ -7,7 +7,8 @@ use zajil_storage::{RowWrite, StoreError};
 use super::rows::{base_row, note_base};
 use super::{Restore, RestoreError};
 use crate::contacts::restore::{contact_of, group_names_of, merge, merge_group_names, unite};
-use crate::contacts::rows::{FIRST, GROUPS};
+use crate::contacts::rows::GROUPS;
+use crate::contacts::rows::partitions::FIRST;
 use crate::directory::DirectoryError;
 use crate::rows::{MAX_UPDATE_ATTEMPTS, run_all};
 

@@ -16,7 +16,7 @@ use zajil_storage::{
 use super::{Restore, RestoreError};
 use crate::batch::restore::{MARKED, mark_unconfirmed};
 use crate::contacts::restore::contact_of;
-use crate::contacts::rows::FIRST;
+use crate::contacts::rows::partitions::FIRST;
 use crate::instance::restore_hold::REPORTS;
 use crate::rows::{
     Carry, Declaration, Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow,

@@ -22,8 +22,8 @@ use zajil_tasks::boxed;
 use super::Way;
 use crate::Contacts;
 use crate::restore::unite;
-use crate::rows::index::{ENTRY, SIZE_PARTITIONS, bucket, entry_row, size_row};
-use crate::rows::{MEMBERS, SIZES, partitions, phone_owners, phone_row, read};
+use crate::rows::index::{ENTRY, MEMBERS, SIZE_PARTITIONS, SIZES, bucket, entry_row, size_row};
+use crate::rows::{partitions, phone_owners, phone_row, read};
 use crate::writer::{AccountRows, Job, Step};
 
 /// Until this mark or the end of an account's recount, readers do not use the index of groups.

@@ -9,9 +9,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError};
 
 use crate::earlier::recount::RECOUNT;
-use crate::rows::generations::Generations;
-use crate::rows::partitions::{self, SPREAD_FROM};
-use crate::rows::{COUNTS, GROUPS, NAMES, SPREAD, STARTS};
+use crate::rows::generations::{Generations, STARTS};
+use crate::rows::partitions::{self, SPREAD, SPREAD_FROM};
+use crate::rows::{COUNTS, GROUPS, NAMES};
 
 pub(crate) struct AccountRows {
     pub(crate) account: AccountId,

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use zajil_actors::contacts::rows::{COUNTS, FIRST, MEMBERS, NAMES, PHONES, SIZES};
+use zajil_actors::contacts::rows::index::{MEMBERS, SIZES};
+use zajil_actors::contacts::rows::partitions::FIRST;
+use zajil_actors::contacts::rows::{COUNTS, NAMES, PHONES};
 use zajil_model::contact::{Action, NewContact};
 use zajil_storage::{RowKey, RowStore as _, RowWrite};
 

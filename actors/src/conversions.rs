@@ -90,6 +90,9 @@ impl Conversions {
         instances: &[InstanceId],
         events: &[SiteEvent],
     ) -> Result<Vec<EventOutcome>, EngineError> {
+        if events.len() > 1 {
+            self.store_claim_periods().await?;
+        }
         let mut reports = Vec::new();
         for event in events {
             reports.push(Box::pin(self.report_one(account, instances, event)));

@@ -59,6 +59,17 @@ impl Conversions {
         row.get(&*self.node.store).await
     }
 
+    /// Stores the periods of today's claims, if they are new to this node. Otherwise each of many
+    /// concurrent claims would write the same row, and in a database these writes time out.
+    pub(super) async fn store_claim_periods(&self) -> Result<(), StoreError> {
+        let mut group = RowGroup::default();
+        for day in self.claim_days() {
+            group.add_period(&CLAIMS, day);
+        }
+        let stored = group.prepare(&*self.node.store, &self.periods).await;
+        stored.map(drop)
+    }
+
     /// Stores a claim, or returns the one that was there first. Each claim is stored in two
     /// periods, so that two reports meet in one row even if a period ends between them.
     pub(super) async fn claim(

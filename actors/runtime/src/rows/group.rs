@@ -32,6 +32,14 @@ impl RowGroup {
         value: &V,
     ) {
         self.rows.push(table.row(day, hash, sort).into_put(value));
+        self.add_period(table, day);
+    }
+
+    pub fn add_period<S: ToBytes, V: ToBytes + FromBytes>(
+        &mut self,
+        table: &ExpiringTable<S, V>,
+        day: Day,
+    ) {
         let period = table.period(day);
         if !self.periods.contains(&period) {
             self.periods.push(period);

@@ -14,6 +14,8 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::operator::Pace;
 use zajil_tests::wait::seconds;
 
+use crate::contacts::stored;
+
 /// Creates a batch with these rows for all instances, through one node. Returns its path.
 async fn upload(cluster: &Cluster, node: u8, name: &str, text: &str) -> String {
     let customer = cluster.customer_at(node);
@@ -31,17 +33,6 @@ async fn control_batch(cluster: &Cluster, node: u8, batch: &str, verb: &str) {
 
 async fn state(cluster: &Cluster, batch: &str) -> Value {
     cluster.customer.must_get(batch).await["state"].take()
-}
-
-/// Returns the node that has the actor of the only batch.
-async fn owner_of_batches(cluster: &Cluster) -> u8 {
-    for node in cluster.running() {
-        let page = cluster.node(node).get("/metrics/batches").await.text();
-        if page.contains("zajil_batch_state{") {
-            return node;
-        }
-    }
-    panic!("no node has opened the batch");
 }
 
 /// Records a barrier for each instance, from now until [`end_barriers`].
@@ -138,6 +129,7 @@ async fn campaign_to_a_group_survives_the_kill_of_its_owner() -> Result<()> {
     });
 
     let batch = cluster.customer.create_batch(&body).await;
+    let owner = stored::owner_of(&cluster, batch.trim_start_matches("/batches/").parse()?).await?;
     let has_begun = async || {
         let shown = cluster.customer.get(&batch).await;
         shown.json()["data"]["taken"]
@@ -145,7 +137,6 @@ async fn campaign_to_a_group_survives_the_kill_of_its_owner() -> Result<()> {
             .filter(|taken| *taken > 0)
     };
     let taken = zajil_tests::until("rows are copied", seconds(300), has_begun).await;
-    let owner = owner_of_batches(&cluster).await;
     cluster.kill(owner).await;
     assert!(taken < group.rows / 2, "the kill has come too late");
     cluster.await_owned(seconds(60)).await;

@@ -4,8 +4,10 @@
 mod aged;
 mod any_node;
 mod bad_input;
+mod budgets;
 mod campaign;
 mod cloud_proof;
+mod contacts;
 mod dashboards;
 mod database;
 mod database_login;

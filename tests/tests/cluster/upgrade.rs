@@ -4,14 +4,17 @@
 //! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
 //! creates, pauses and resumes batches. A node that is still old can be started again.
 //! Messages of both versions stay findable by their recipient. A new and an old node are each cut
-//! off from the others during the upgrade, and one node right after it. The long form of the journey
+//! off from the others during the upgrade, and one node right after it. Every node changes [contacts]
+//! in each step, and the last old node is killed during an import. The long form of the journey
 //! upgrades a cluster that uses the Cloud API.
+
+mod contacts;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use http::Method;
 use serde_json::json;
 use zajil_tests::batches::{RecipientFile, with_batch_messages};
@@ -31,6 +34,8 @@ use zajil_tests::program::Program;
 use zajil_tests::scenario::ScenarioBuilder;
 use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
+
+use contacts::Contacts;
 
 /// Time limit for a stop, as a service manager should set it. A busy machine needs more than 20 s
 /// to hand over all shards.
@@ -197,6 +202,12 @@ async fn cut_off(network: &Network, cluster: &Cluster, load: &RunningLoad, node:
     Ok(())
 }
 
+async fn stop(cluster: &mut Cluster, node: u8) -> Result<()> {
+    let ended = cluster.stop_within(node, STOP_TIMEOUT).await?;
+    ensure!(ended.success(), "node {node} ended with {ended}");
+    Ok(())
+}
+
 /// Waits until node 1 names these nodes as the ones for which the upgrade waits.
 async fn await_upgrade(cluster: &Cluster, expected: serde_json::Value) {
     let awaited = async || cluster.node(1).get("/cluster").await.data()["upgrade_awaits"].take();
@@ -239,14 +250,18 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
     }
     let load = Load::new(&cluster.instances).start(&cluster.customer, &mut rng);
     load.await_successes(30, seconds(60)).await;
+    let mut contacts = Contacts::with_wrong_counts(&cluster).await?;
 
-    let mut recipients = BTreeSet::new();
+    let (mut recipients, mut interrupted) = (BTreeSet::new(), None);
     // An old node starts again beside a new one, and a new node drains beside an old one.
     let (old, new) = (Program::Previous, Program::UnderTest);
     let restarts = [(1, new), (3, old), (2, new), (1, new), (3, new)];
     for (step, (node, program)) in restarts.into_iter().enumerate() {
-        let ended = cluster.stop_within(node, STOP_TIMEOUT).await?;
-        assert!(ended.success(), "node {node} ended with {ended}");
+        if step + 1 == restarts.len() {
+            interrupted = Some(contacts.kill_during_import(&mut cluster, node).await?);
+        } else {
+            stop(&mut cluster, node).await?;
+        }
         cluster.run_next(node, program);
         cluster.start(node).await?;
         cluster.await_balanced(seconds(60)).await;
@@ -272,6 +287,9 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
                 message.client_ref
             );
         }
+        if interrupted.is_none() {
+            contacts.change_through_each_node(&cluster).await?;
+        }
         if step == 2 {
             let awaited = json!([{ "node": 3, "reason": "older_version", "until": null }]);
             await_upgrade(&cluster, awaited).await;
@@ -279,12 +297,14 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         }
     }
     await_upgrade(&cluster, json!([])).await;
+    let interrupted = interrupted.expect("the last step kills a node");
+    contacts.repeat_import(&cluster, &interrupted).await?;
     load.stop().await;
 
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);
     checker::check(&evidence, &cluster.rules).assert_clean();
     assert_each_got_one(&evidence.frames, &recipients);
-    Ok(())
+    contacts.check_later(&cluster, &interrupted).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

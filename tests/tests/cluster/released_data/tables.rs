@@ -64,7 +64,7 @@ pub(crate) async fn replace(config: &ClusterConfig, table: &str, statements: &st
     Ok(())
 }
 
-async fn connect(config: &ClusterConfig) -> Result<Session> {
+pub(crate) async fn connect(config: &ClusterConfig) -> Result<Session> {
     let builder = SessionBuilder::new().known_nodes(config.cql().contact_points());
     Ok(builder.build().await?)
 }

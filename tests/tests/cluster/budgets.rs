@@ -76,10 +76,10 @@ fn list(people: Range<u32>, column: &str, cell: &str) -> String {
     format!("phone,{column}\n{}\n", Vec::from_iter(rows).join("\n"))
 }
 
-/// Returns a list in which only the first row has a phone number.
+/// Returns a list in which only the first row has a phone number. That row changes no contact.
 fn invalid_list() -> String {
     let rows = Vec::from_iter((0..ITEMS).map(|row| format!("unknown {row},Jeddah")));
-    list(0..1, "City", "Jeddah") + &rows.join("\n")
+    list(0..1, "City", "Abha") + &rows.join("\n")
 }
 
 /// Counts the rows of a downloaded file, without its header.

@@ -136,22 +136,16 @@ impl Meter {
         })
     }
 
-    /// Calls a route with a JSON body, and follows its cursor. Returns the last response, with
-    /// the changes of all steps.
+    /// Calls a route with a JSON body, and follows its cursor. Returns the last response.
     pub(super) async fn post(
         &self,
         operation: &str,
         target: &str,
         mut body: Value,
     ) -> Result<Value> {
-        let mut changed = 0;
         loop {
             let options = RequestOptions::json(&body);
             let mut data = self.call(operation, target, options).await?;
-            if let Some(of_step) = data["changed"].as_u64() {
-                changed += of_step;
-                data["changed"] = json!(changed);
-            }
             match data.get_mut("next_cursor").map(Value::take) {
                 None | Some(Value::Null) => return Ok(data),
                 Some(cursor) => body["cursor"] = cursor,

@@ -78,7 +78,7 @@ fn list(people: Range<u32>, column: &str, cell: &str) -> String {
 
 /// Returns a list in which only the first row has a phone number. That row changes no contact.
 fn invalid_list() -> String {
-    let rows = Vec::from_iter((0..ITEMS).map(|row| format!("unknown {row},Jeddah")));
+    let rows = Vec::from_iter((0..ITEMS).map(|row| format!("unknown {row},Abha")));
     list(0..1, "City", "Abha") + &rows.join("\n")
 }
 

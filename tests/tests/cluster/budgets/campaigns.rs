@@ -26,6 +26,15 @@ const PURCHASES: (u32, Cost) = (
     },
 );
 
+/// Creating or starting a campaign takes up to 40 Paxos rounds, however many rows it has.
+const WITH_CAMPAIGN: (u32, Cost) = (
+    ITEMS,
+    Cost {
+        paxos_rounds: 0.15,
+        ..IN_BLOCKS.1
+    },
+);
+
 /// Leaves the number paused, so that no later campaign sends during another measurement.
 pub(super) async fn send(meter: &Meter) -> Result<()> {
     let id = create(meter).await?;
@@ -38,7 +47,9 @@ pub(super) async fn send(meter: &Meter) -> Result<()> {
         meter.await_field(&path, "/by_status/read", all).await;
         Ok(())
     };
-    meter.measure("a sent message", IN_BLOCKS, sending).await?;
+    meter
+        .measure("a sent message", WITH_CAMPAIGN, sending)
+        .await?;
     let instance = meter.cluster.instances[0];
     meter.cluster.customer.pause(instance).await;
     // The purge would also cancel the rows of later campaigns.
@@ -179,7 +190,7 @@ async fn copy(meter: &Meter, operation: &str, target: &str, body: Value) -> Resu
         Ok(id)
     };
     let what = format!("a row in {operation}");
-    meter.measure(&what, IN_BLOCKS, copying).await
+    meter.measure(&what, WITH_CAMPAIGN, copying).await
 }
 
 fn campaign(meter: &Meter) -> Value {

@@ -5,8 +5,17 @@ use serde_json::json;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 
-use super::meter::Meter;
+use super::meter::{Cost, Meter};
 use super::{IN_BLOCKS, ITEMS, invalid_list, list};
+
+/// An import reads the opt-out of each person who has one, to learn whether a yes may lift it.
+const WITH_OPT_OUT: (u32, Cost) = (
+    ITEMS,
+    Cost {
+        requests: 1.8,
+        ..IN_BLOCKS.1
+    },
+);
 
 /// Leaves [`ITEMS`] contacts in group 1.
 pub(super) async fn import(meter: &Meter) -> Result<()> {
@@ -73,11 +82,14 @@ pub(super) async fn opt_out(meter: &Meter) -> Result<()> {
             assert_eq!(imported[count], ITEMS, "{what}");
         }
     }
-    for (answer, count) in [("no", "declined"), ("yes", "agreed_again")] {
+    for (answer, count, budget) in [
+        ("no", "declined", IN_BLOCKS),
+        ("yes", "agreed_again", WITH_OPT_OUT),
+    ] {
         let what = format!("a contact that says {answer}");
         let list = list(0..ITEMS, "WhatsApp opt-in", answer);
         let importing = meter.upload("import_contacts", "", &list);
-        let imported = meter.measure(&what, IN_BLOCKS, importing).await?;
+        let imported = meter.measure(&what, budget, importing).await?;
         assert_eq!(imported["contacts"][count], ITEMS, "{what}");
     }
     Ok(())

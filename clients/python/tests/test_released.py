@@ -9,7 +9,9 @@ import pytest
 
 from zajil.generated import api, models
 
-pytestmark = pytest.mark.parametrize("version", ["0.2", "0.3", "0.4", "0.5", "0.6", "0.7"])
+pytestmark = pytest.mark.parametrize(
+    "version", ["0.2", "0.3", "0.4", "0.5", "0.6", "0.7"]
+)
 
 
 def released_names(version: str, kind: str) -> dict[str, list[str]]:

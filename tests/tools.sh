@@ -84,7 +84,7 @@ missing_packages() {
       # The code samples of the integration guide need these libraries.
       [ -e /usr/share/php/Illuminate/Http ] || echo php-illuminate-http
       [ -e /usr/share/php/GuzzleHttp ] || echo php-guzzlehttp-guzzle
-      [ "$1" = interop ] || missing_commands jq=jq go=golang-go javac=default-jdk-headless mvn=maven
+      [ "$1" = interop ] || missing_commands jq=jq javac=default-jdk-headless mvn=maven
       ;;
     cluster)
       missing_commands ip=iproute2 nft=nftables prometheus=prometheus
@@ -116,7 +116,7 @@ missing_packages() {
   esac
 }
 
-# Installs what a group needs from npm, PyPI and Maven: TARGET_FOLDER GROUP
+# Installs what a group needs from npm, PyPI, Maven and conda-forge: TARGET_FOLDER GROUP
 install_libraries() {
   case $2 in
     lint) install_python_packages "$1/python" mypy==2.5.0 types-PyYAML ;;
@@ -125,6 +125,7 @@ install_libraries() {
       install_python_packages "$1/pywa" --requirement tests/bots/requirements.txt
       install_fuzzer "$1"
       ;;
+    clients) provide_go "$1/tools" ;;
     cluster) [ -n "${ZAJIL_TEST_CQL:-}" ] || tests/cql/server install ;;
     web) install_npm_packages transport/web/server/baileys ;;
     console) install_npm_packages tests/console ;;
@@ -158,8 +159,28 @@ provide_conda_tool() {
     skip "$1 is missing: install its version $2, or micromamba"
     return 1
   fi
-  micromamba create --yes --quiet --prefix "$3/$1" --channel conda-forge "${4:-$1}=$2" ||
+  install_conda_package "${4:-$1}=$2" "$3/$1"
+}
+
+# Installs a package from conda-forge: PACKAGE=VERSION FOLDER
+install_conda_package() {
+  micromamba create --yes --quiet --prefix "$2" --channel conda-forge "$1" ||
     fail "$1 cannot be installed"
+}
+
+# Puts a Go into the PATH that can build the examples of docs/GO_AND_JAVA.md: FOLDER
+# Debian 12's Go is too old. This installs the oldest version that the page allows, to test it.
+provide_go() {
+  local minimum=1.21 version
+  version=$(go env GOVERSION 2>/dev/null) || true
+  printf '%s\n' "go$minimum" "$version" | sort --check=quiet --version-sort && return
+  if [ ! -x "$1/go/bin/go" ]; then
+    command -v micromamba >/dev/null || fail "please install Go $minimum or later, or micromamba"
+    install_conda_package "go-nocgo=$minimum.13" "$1/go"
+  fi
+  # An older Go may be in the PATH, and GOROOT may name its library.
+  PATH=$1/go/bin:$PATH
+  unset GOROOT
 }
 
 # Puts helm into the PATH, like provide_conda_tool: FOLDER

@@ -11,6 +11,12 @@ on:
       long-group:
         description: The group to run in its long form. Without it, all groups run their short form.
         type: string
+      filter:
+        description: Of the long group, run only the tests whose name contains this text.
+        type: string
+      seed:
+        description: The seed of the tests. Without it, a long group chooses random seeds.
+        type: string
 
 permissions:
   contents: read
@@ -35,6 +41,8 @@ jobs:
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
       LONG_GROUP: ${{ inputs.long-group }}
+      FILTER: ${{ inputs.filter }}
+      SEED: ${{ inputs.seed }}
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
@@ -60,7 +68,10 @@ jobs:
           path: /root/.m2/repository
           key: maven-${{ hashFiles('tests/cql/pom.xml') }}
       - name: Run the tests
-        run: .ci/run ${LONG_GROUP:+long "$LONG_GROUP"}
+        run: |
+          # The tests reject an empty seed.
+          [ -z "$SEED" ] || export ZAJIL_TEST_SEED="$SEED"
+          .ci/run ${LONG_GROUP:+long "$LONG_GROUP" ${FILTER:+"$FILTER"}}
       # The cache would keep the folders of the installed tools, but not their files.
       - name: Leave only the build for the cache
         run: find target -mindepth 1 -maxdepth 1 -type d ! -name debug -exec rm -rf {} +

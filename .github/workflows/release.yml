@@ -1,5 +1,6 @@
-# A tag publishes a release once the short and the long tests have passed. A start by hand does
-# everything except attest and publish. See docs/internals/RELEASE.md.
+# A tag publishes a release once the checks below have passed. All of their seeds are fixed, so that
+# no release fails by chance. A start by hand does everything except attest and publish.
+# See docs/internals/RELEASE.md.
 name: Release
 
 on:
@@ -18,8 +19,35 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
-  long:
-    uses: ./.github/workflows/nightly.yml
+  advisories:
+    uses: ./.github/workflows/advisories.yml
+
+  # The long tests that start with the previous version. A filter that matches no test fails.
+  upgrade:
+    uses: ./.github/workflows/ci.yml
+    with:
+      long-group: cluster
+      filter: upgrade
+      seed: "1"
+
+  # The other jobs test a build that accepts any signature on WhatsApp's certificate. This one has
+  # the features of the shipped program, which must refuse the test server.
+  certificates:
+    runs-on: ${{ vars.TEST_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 120
+    container:
+      image: rust:1.95-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      # Cargo also succeeds if the test was renamed or is ignored.
+      - shell: bash
+        run: |
+          cargo test --locked --package=zajil-tests --package=zajil-repository --test=single \
+            -- pairing::shipped_build | tee /tmp/result
+          grep -q '^test result: ok\. [1-9]' /tmp/result
 
   # This job uses no cache, so that the published files come from the sources alone.
   build:
@@ -58,7 +86,7 @@ jobs:
 
   publish:
     if: github.event_name == 'push'
-    needs: [test, long, build]
+    needs: [test, advisories, upgrade, certificates, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

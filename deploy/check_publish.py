@@ -67,8 +67,8 @@ class Release(unittest.TestCase):
 
     def test_workflow_tests_and_attests_before_it_publishes(self) -> None:
         jobs = yaml.safe_load((DEPLOY / "../.github/workflows/release.yml").read_text())["jobs"]
-        awaited = {Path(jobs[name].get("uses", name)).name for name in jobs["publish"]["needs"]}
-        self.assertEqual(awaited, {"ci.yml", "nightly.yml", "build"})
+        awaited = set(jobs["publish"]["needs"])
+        self.assertEqual(awaited, {"test", "advisories", "upgrade", "certificates", "build"})
         attest, publish = jobs["publish"]["steps"][-2:]
         self.assertRegex(attest["uses"], "^actions/attest@")
         self.assertRegex(publish["run"], "^deploy/publish ")

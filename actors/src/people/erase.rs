@@ -58,7 +58,7 @@ pub struct Erasure {
     has_links: bool,
     /// Set when all rows are deleted.
     #[serde(default)]
-    begun_at: Option<Timestamp>,
+    pub(super) begun_at: Option<Timestamp>,
     /// Whether `at` is still to be moved behind data that is dated ahead.
     #[serde(default)]
     pub(super) may_move: bool,
@@ -286,7 +286,7 @@ impl People {
     }
 
     /// Deletes the contacts as soon as they have a writer again. The duty may take minutes to find
-    /// the erasure, and an import in that time would change the old contact instead of creating one.
+    /// the erasure, and every reader would see the contacts in that time.
     async fn delete_contacts_soon(self, account: AccountId, erasure: Erasure) {
         let until = Instant::now() + WRITER_PATIENCE;
         while Instant::now() < until

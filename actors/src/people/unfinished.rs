@@ -3,19 +3,21 @@
 //! That completes an erasure whose steps have failed or whose node has ended. It also deletes what
 //! was being written about the person at the moment of the request.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_model::address::Address;
 use zajil_model::backoff::Backoff;
 use zajil_model::id::AccountId;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
-use zajil_storage::Table;
+use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::People;
 use super::erase::Erasure;
 use crate::directory::DirectoryError;
-use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
+use crate::rows::{Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedTable};
 use crate::runtime::duties::{self, Driver, Duty, DutyError, Next};
 
 impl Duty for People {
@@ -90,6 +92,20 @@ impl People {
             finished = finished.and(duties::run_now(self, account).await);
         }
         finished
+    }
+
+    /// Returns the people whose erasure may have rows left to delete, by [`Address::consent_key`].
+    #[boxed]
+    pub async fn being_erased(&self, account: AccountId) -> Result<BTreeSet<Address>, StoreError> {
+        let (mut scan, mut people) = (Self::ROWS.scan(account), BTreeSet::new());
+        while let Some(rows) = scan.next(&*self.node.store, SCAN_ROWS).await? {
+            // The duty reports a damaged row.
+            let erasures = rows.iter().filter_map(|row| row.value().ok());
+            for erasure in erasures.filter(|erasure| erasure.begun_at.is_none()) {
+                people.extend(erasure.addresses.iter().map(Address::consent_key));
+            }
+        }
+        Ok(people)
     }
 
     async fn owned_accounts(&self) -> Result<Vec<AccountId>, DirectoryError> {

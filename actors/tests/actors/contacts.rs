@@ -66,6 +66,23 @@ impl Shop {
         import.import(rows.collect()).await
     }
 
+    /// Imports one row as the API does, and returns the number of new contacts.
+    async fn import_list(&self, node: u64, contact: NewContact) -> u64 {
+        let (engine, account) = (self.cluster.engine(node), self.account);
+        let row = ListRow {
+            person: contact.phone.into(),
+            answers: Answers::default(),
+            content: RowContent::Taken(contact, Vec::new()),
+        };
+        let being_erased = engine.people().being_erased(account).await.unwrap();
+        let rows = self
+            .at(node)
+            .import_rows(account, ImportOptions::default(), Mode::Store);
+        let mut import = rows.of_list(engine.opt_outs(), being_erased, None, &|_| {});
+        import.import(vec![row]).await.unwrap();
+        import.counts.added
+    }
+
     async fn contact(&self, node: u64, person: u64) -> Option<Contact> {
         let found = self.at(node).by_phone(self.account, vec![phone(person)]);
         found.await.unwrap().remove(0)
@@ -257,23 +274,36 @@ async fn import_during_an_unfinished_erasure_stays() {
     sleep(Duration::from_secs(180)).await;
     shop.faults.refuse_appends_after(None);
 
-    let row = ListRow {
-        person,
-        answers: Answers::default(),
-        content: RowContent::Taken(member(0, 2), Vec::new()),
-    };
-    let rows = engine
-        .contacts()
-        .import_rows(account, ImportOptions::default(), Mode::Store);
-    let mut import = rows.of_list(engine.opt_outs(), None, &|_| {});
-    import.import(vec![row]).await.unwrap();
+    let added = shop.import_list(node, member(0, 2)).await;
     let people = shop.cluster.engine(shop.owner).people();
     people.finish_erasures().await.unwrap();
 
-    assert_eq!(import.counts.added, 1);
+    assert_eq!(added, 1);
     for (group, size) in [(None, 1), (Some(1), 0), (Some(2), 1)] {
         assert_eq!(shop.size(node, group).await, size);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn import_keeps_a_contact_that_has_got_an_erased_number() {
+    let shop = Shop::new().await;
+    let (node, account) = (shop.others[0], shop.account);
+    let contact = shop.at(node).create(account, member(1, 1)).await.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    let (people, person) = (shop.cluster.engine(node).people(), phone(0).into());
+    people.erase(account, &person, "test", None).await.unwrap();
+    let renumbering = ContactChange {
+        phone: Some(phone(0)),
+        ..ContactChange::default()
+    };
+    let renumbered = shop.at(node).update(account, contact.id, renumbering);
+    renumbered.await.unwrap();
+
+    let added = shop.import_list(node, member(0, 2)).await;
+
+    let found = shop.contact(node, 0).await.unwrap();
+    assert_eq!((added, found.id), (0, contact.id));
+    assert_eq!(Vec::from_iter(found.groups()), [1, 2]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -110,7 +110,8 @@ async fn run(
         ImportEffect::Unknown => call.may_have_changed(),
     };
     let rows = contacts.import_rows(account, options, mode);
-    let mut writer = rows.of_list(call.opt_outs(), request.group, &report);
+    let being_erased = call.people().being_erased(account).await?;
+    let mut writer = rows.of_list(call.opt_outs(), being_erased, request.group, &report);
     while let Some(block) = list.next_block().await? {
         let read = |row| read_row(row, &mut import, &mut reader);
         let rows = Vec::from_iter(block.into_iter().filter_map(read));

@@ -1,5 +1,7 @@
 //! Imports the blocks of a list with their opt-outs and groups, and counts what their rows do.
 
+use std::collections::BTreeSet;
+
 use rustc_hash::FxHashMap;
 use zajil_actors_limits::opt_outs::OptOuts;
 use zajil_model::address::Address;
@@ -46,6 +48,8 @@ pub struct ListImport<'a> {
     pub counts: ImportCounts,
     rows: RowImport<'a>,
     opt_outs: &'a OptOuts,
+    /// The people whose erasure is unfinished, by [`Address::consent_key`].
+    being_erased: BTreeSet<Address>,
     /// The group of the rows that name none.
     group: Option<i64>,
     /// By name in lower case. Read with the first name.
@@ -57,6 +61,7 @@ impl<'a> RowImport<'a> {
     pub fn of_list(
         self,
         opt_outs: &'a OptOuts,
+        being_erased: BTreeSet<Address>,
         group: Option<i64>,
         report: &'a (dyn Fn(ImportEffect) + Sync),
     ) -> ListImport<'a> {
@@ -64,6 +69,7 @@ impl<'a> RowImport<'a> {
             counts: ImportCounts::default(),
             rows: self,
             opt_outs,
+            being_erased,
             group,
             group_ids: None,
             report,
@@ -107,6 +113,7 @@ impl ListImport<'_> {
                 answers: row.answers,
                 creates,
                 after_erasure: erasures.after_erasure(&row.person),
+                is_being_erased: self.being_erased.contains(&row.person.consent_key()),
             });
         }
         let outcomes = self.rows.import(rows).await;

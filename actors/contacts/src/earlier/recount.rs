@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_limits::opt_outs::OptOutList;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 use zajil_model::contact::recount::{GroupBucket, Recount, count_part};
@@ -198,7 +199,7 @@ impl Contacts {
         Ok(entries.chain(sizes).collect())
     }
 
-    /// Adds the missing rows of phone numbers to a step, or the changes that unite two contacts.
+    /// Adds the missing rows of phone numbers to a step, or the changes that remove a contact.
     /// `named` has the contacts that get their row in this step.
     async fn check_phones(
         &self,
@@ -215,7 +216,9 @@ impl Contacts {
                 Some(owner) => self.get(account, owner).await?,
                 None => None,
             };
-            if let Some(other) = other.filter(|other| other.phone == contact.phone) {
+            if self.was_missed_by_erasure(account, contact).await? {
+                step.changes.push(replace(contact.clone(), None));
+            } else if let Some(other) = other.filter(|other| other.phone == contact.phone) {
                 // A third contact with this number has its turn when the step is repeated.
                 if step.changes.iter().any(|change| change.ids() == [other.id]) {
                     continue;
@@ -231,6 +234,20 @@ impl Contacts {
             }
         }
         Ok(())
+    }
+
+    /// An erasure finds contacts by the rows of their numbers, which this contact lacks.
+    async fn was_missed_by_erasure(
+        &self,
+        account: AccountId,
+        contact: &Contact,
+    ) -> Result<bool, StoreError> {
+        let (stored, person) = (
+            OptOutList::new(self.0.node.store.clone()),
+            contact.phone.into(),
+        );
+        let consent = stored.stored_consent(account, &person).await?;
+        Ok(consent.erased_at() >= Some(contact.created_at))
     }
 
     async fn count_members(
@@ -302,11 +319,14 @@ fn union(kept: Contact, duplicate: Contact) -> [Change; 2] {
     let mut united = unite(&kept, &duplicate).unwrap_or_else(|| kept.clone());
     united.keep_marks_of(&kept);
     united.keep_marks_of(&duplicate);
-    let replace = |before, after: Option<_>| Change::Replace {
+    [replace(kept, Some(united)), replace(duplicate, None)]
+}
+
+fn replace(before: Contact, after: Option<Contact>) -> Change {
+    Change::Replace {
         before: Some(Box::new(before)),
         after: after.map(Box::new),
-    };
-    [replace(kept, Some(united)), replace(duplicate, None)]
+    }
 }
 
 #[cfg(test)]

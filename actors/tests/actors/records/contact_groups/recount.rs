@@ -5,7 +5,9 @@ use std::time::Duration;
 use zajil_actors::contacts::rows::index::{MEMBERS, SIZES};
 use zajil_actors::contacts::rows::partitions::FIRST;
 use zajil_actors::contacts::rows::{COUNTS, NAMES, PHONES};
+use zajil_actors::opt_outs::OptOutList;
 use zajil_model::contact::{Action, NewContact};
+use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_storage::{RowKey, RowStore as _, RowWrite};
 
 use super::shop::{Shop, row};
@@ -152,4 +154,27 @@ async fn phone_number_without_a_contact_can_be_erased() {
         let row = PHONES.row((shop.account, phone(person).digits()), ());
         assert_eq!(row.get(&*shop.faults).await.unwrap().is_some(), is_kept);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn recount_deletes_the_contact_that_an_erasure_has_missed() {
+    let shop = Shop::not_recounted().await;
+    shop.without(|key| PHONES.declaration.has_key(key), shop.import(0..2, 1))
+        .await;
+    let contacts = shop.page(None, 0, 9).await.items;
+    let erasure = OptOutRequest {
+        recipient: phone(0).into(),
+        wish: Wish::Erase,
+        at: contacts[0].created_at + Duration::from_secs(1),
+        source: "test".to_owned(),
+        reason: None,
+        is_copy: false,
+    };
+    let list = OptOutList::new(shop.faults.clone());
+    list.store_requests(shop.account, &[erasure]).await.unwrap();
+
+    shop.recount().await.unwrap();
+
+    assert_eq!((shop.count().await, shop.size(1).await), (1, 1));
+    assert_eq!(shop.contact(1).await.phone, phone(1));
 }

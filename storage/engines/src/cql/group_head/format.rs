@@ -1,5 +1,6 @@
 //! Contents of a head, and its stored formats.
 
+use zajil_model::clock_watch::MAX_STEP;
 use zajil_model::id::{AccountId, Epoch, SHARD_BITS, Tick};
 use zajil_model::lease::shard::LogSeals;
 use zajil_model::shard_group::ShardGroup;
@@ -104,12 +105,14 @@ impl GroupHead {
 
     /// Returns a timestamp that no row of a flushed record is above.
     ///
-    /// Both values of the head are such a bound, but each can be in the future: the log position by
-    /// a minute after a crash, and the timestamp of a flush by years if it follows from an epoch.
+    /// The timestamp of the next flush is such a bound, but it is years ahead if it follows from an
+    /// epoch. The log position is only the second choice: an owner writes above its own clock once
+    /// it has taken any group from a node whose clock is ahead.
     pub(in crate::cql) fn flushed_rows_at(&self) -> i64 {
-        let by_position = Tick(self.flushed_to >> SHARD_BITS).time().as_micros();
-        self.next_flush_at
-            .map_or(by_position, |at| at.min(by_position))
+        let by_position = Tick(self.flushed_to >> SHARD_BITS).time();
+        let plausible = (by_position + 2 * MAX_STEP).as_micros();
+        let at = self.next_flush_at.filter(|at| *at <= plausible);
+        at.unwrap_or(by_position.as_micros())
     }
 
     /// Describes the next flush, with this number of parts.

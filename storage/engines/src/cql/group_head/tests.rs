@@ -106,3 +106,20 @@ fn flush_after_format_1_follows_timestamps_that_ran_ahead() {
 
     assert_eq!(stored.next_flush_at(now), epoch_timestamp(Epoch(2_000), 9));
 }
+
+#[test]
+fn next_owner_writes_above_rows_that_are_ahead_of_the_log() {
+    let tick = Tick(100_000_000);
+    let rows_at = |next_flush: Timestamp| {
+        let head = GroupHead {
+            flushed_to: tick.id(SINGLE.first()),
+            next_flush_at: Some(next_flush.as_micros()),
+            ..GroupHead::default()
+        };
+        head.flushed_rows_at()
+    };
+    let [minutes, years] = [120, 100_000_000].map(|ahead| tick.time() + Duration::from_secs(ahead));
+
+    assert_eq!(rows_at(minutes), minutes.as_micros());
+    assert_eq!(rows_at(years), tick.time().as_micros());
+}

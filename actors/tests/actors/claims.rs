@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::support::attempt_log::AttemptLog;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, silent, silent_once, text};
@@ -399,6 +400,27 @@ async fn prepared_messages_are_not_unknown_after_a_drain() {
             .await;
     }
     assert_eq!(world.whatsapp.frames().len(), 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn withdrawn_attempt_has_a_line_with_its_reason() {
+    let (log, mut world) = (AttemptLog::begin(), not_idempotent_world(1.0).await);
+    let last = world.send(to_many(3)).await.first.plus(2);
+    // The attempt is recorded some milliseconds before the message's turn.
+    while world.state(last).await.attempts == 0 {
+        millis(1).await;
+    }
+
+    world.change(|instance| instance.paused = true).await;
+    seconds(1).await;
+    world.change(|instance| instance.paused = false).await;
+    world.wait_for_status(last, Status::Sent).await;
+
+    let lines = log.lines_of(last);
+    let results = Vec::from_iter(lines.iter().map(|line| &line["result"]));
+    assert_eq!(results, ["withdrawn", "sent"]);
+    assert_eq!(lines[0]["reason"], "Paused");
+    assert_eq!(world.state(last).await.attempts, 2);
 }
 
 #[tokio::test(start_paused = true)]

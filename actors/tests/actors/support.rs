@@ -19,6 +19,7 @@ pub(crate) mod interrupted_rows;
 
 pub(crate) mod test_cluster;
 
+pub(crate) mod attempt_log;
 pub(crate) mod batches;
 
 pub(crate) mod people;

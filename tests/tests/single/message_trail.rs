@@ -4,7 +4,6 @@ use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID};
-use zajil_model::lifecycle::Status;
 use zajil_model::login_codes::HIDDEN_CODE;
 use zajil_tests::browser::Browser;
 use zajil_tests::cloud_api::{
@@ -126,35 +125,6 @@ async fn sent_message_shows_its_last_refusal_after_a_restart() -> Result<()> {
         );
         assert!(!page.contains(SECRET), "{page}");
     }
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn withdrawn_attempt_has_a_line_with_its_reason() -> Result<()> {
-    let scenario = start().await?;
-    let (customer, instance) = (&scenario.customer, scenario.instance);
-    let mut sent = 0;
-
-    // A pause withdraws an attempt only if it comes between the record and the submission.
-    let withdrawn = until("a pause withdraws an attempt", seconds(60), async || {
-        let messages = TextMessage::many(&format!("from {sent}"), 10, 10);
-        sent += customer.must_send_bulk(instance, &messages).await.len();
-        customer.pause(instance).await;
-        customer.resume(instance).await;
-        let log = scenario.node.log();
-        let mut lines = log.lines().filter_map(|line| line.parse::<Value>().ok());
-        lines.find(|line| line["result"] == "withdrawn" && line["reason"] == "Paused")
-    })
-    .await;
-
-    let id = withdrawn["message_id"].as_u64().unwrap();
-    // Meta refuses a text to somebody who has not written.
-    customer.await_status(id, Status::Failed, seconds(90)).await;
-    let message = customer.must_get(&format!("/messages/{id}")).await;
-    let attempts = usize::try_from(message["attempts"].as_u64().unwrap())?;
-    let lines = logged(&scenario, "message_id", json!(id), attempts).await;
-    assert_eq!(lines.len(), attempts);
-    assert_eq!(lines[attempts - 1]["result"], "refused");
     Ok(())
 }
 

@@ -84,6 +84,7 @@ pub(super) async fn opt_out(meter: &Meter) -> Result<()> {
     }
     for (answer, count, budget) in [
         ("no", "declined", IN_BLOCKS),
+        ("no", "declined", WITH_OPT_OUT),
         ("yes", "agreed_again", WITH_OPT_OUT),
     ] {
         let what = format!("a contact that says {answer}");

@@ -18,6 +18,9 @@ use crate::server::Server;
 /// Messages a second of the campaign. Three servers on two cores manage that with room to spare.
 const RATE: f64 = 20.0;
 
+/// A campaign that sends less was starved by the import.
+const MIN_SHARE_OF_RATE: f64 = 0.5;
+
 /// The campaign has a row for so many contacts. It outlasts an import of 100 contacts a second.
 const CONTACTS_PER_MESSAGE: u32 = 5;
 
@@ -41,9 +44,10 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     let importing = step(format!("import {rows} contacts"), SETUP_TIMEOUT, importing);
     let counted = count_during(&sender.cluster, &NODES, importing).await?;
     let after = sender.graph.counts().await?;
+    let sent_per_second = (after.accepted - before.accepted) as f64 / counted.seconds;
     ensure!(
-        before.accepted < after.accepted && after.accepted < messages.into(),
-        "the campaign did not run during the whole import"
+        sent_per_second >= MIN_SHARE_OF_RATE * RATE && after.accepted < messages.into(),
+        "the campaign sent only {sent_per_second:.1} messages a second during the import"
     );
     let checking = check_counts(&nodes.customer, rows);
     step("count the contacts", SETUP_TIMEOUT, checking).await?;
@@ -51,7 +55,7 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     let details = json!({
         "rows": rows, "contacts_per_second": f64::from(rows) / counted.seconds,
         "campaign_rate": RATE,
-        "sent_per_second": (after.accepted - before.accepted) as f64 / counted.seconds,
+        "sent_per_second": sent_per_second,
         "refused_callbacks": after.failed_callbacks - before.failed_callbacks,
         "lost_leases": nodes.lost_leases().await,
         "per_contact_with_campaign": counted.cost(rows.into()),

@@ -56,19 +56,31 @@ built_programs() {
 
 # Runs a test program as a step: FOLDER/NAME [ARGUMENT ...], which are arguments of the program.
 test_step() {
-  step "$1" run_program "$@"
+  named_test_step "$1" "$@"
+}
+
+# Like `test_step`, for a step that runs a part of a program: STEP FOLDER/NAME [ARGUMENT ...]
+named_test_step() {
+  own_program=$(file_of_program "$2") PROGRAM=$(program_started_by "$2") \
+    reads=$(files_read_by "$2") step "$1" run_program "${@:2}"
+}
+
+# Prints the path of a test program, or nothing if it has not been built: FOLDER/NAME
+file_of_program() {
+  awk -F '\t' -v program="$1" '$1 "/" $2 == program { print $3 }' "$ZAJIL_TEST_RUN/programs"
 }
 
 # Like Cargo, this starts the program in the folder of its crate, and with the variable CARGO. Tests
 # whose names begin with `manual_` or `subprocess_` are ignored tests that no group may start.
 run_program() {
-  local folder=${1%/*} name=${1##*/} file never=()
-  file=$(awk -F '\t' -v folder="$folder" -v name="$name" \
-    '$1 == folder && $2 == name { print $3 }' "$ZAJIL_TEST_RUN/programs")
-  [ -n "$file" ] || fail "the test program $1 has not been built"
+  local never=()
+  [ -n "$own_program" ] || fail "the test program $1 has not been built"
   [[ " $* " != *-ignored\ * ]] || never=(--skip ::manual_ --skip ::subprocess_)
-  cd "$folder" || exit
-  CARGO=$(command -v cargo) timeout --foreground "$time_limit" "$file" "${never[@]}" "${@:2}"
+  cd "${1%/*}" || exit
+  # Rust's test harness prints times only with an unstable option, which any value of
+  # RUSTC_BOOTSTRAP allows. This value names no crate, so a compiler that a test starts stays stable.
+  CARGO=$(command -v cargo) RUSTC_BOOTSTRAP=test_harness timeout --foreground "$time_limit" \
+    "$own_program" -Zunstable-options --report-time "${never[@]}" "${@:2}"
 }
 
 # Runs test programs, of which a limited number runs at the same time: AT_ONCE PROGRAM ...

@@ -34,7 +34,7 @@ test_crate() {
   mapfile -t targets < <(targets_of_crates <<<"$folder")
   build_package "$package" "${targets[@]}"
   for program in $(built_programs | grep -E "^$folder/[^/]*$"); do
-    test_step "$program" --quiet "${filter[@]}"
+    test_step "$program" "${filter[@]}"
   done
 }
 
@@ -58,8 +58,8 @@ group_cluster() {
     # Several long scenarios start database servers of their own, and need the whole machine.
     scenario_step tests/cluster --test-threads=1 --nocapture
   else
-    step journey run_program tests/cluster journey:: --nocapture
-    step "other scenarios" run_program tests/cluster --skip journey:: --test-threads=2
+    named_test_step journey tests/cluster journey:: --nocapture
+    named_test_step "other scenarios" tests/cluster --skip journey:: --test-threads=2
   fi
   # With a database, the suite for all kinds of stores takes minutes.
   [ "$form" = short ] || suite=(--include-ignored conformance::)
@@ -76,20 +76,21 @@ group_interop() {
   ZAJIL_TEST_PYWA=$target/pywa/bin/python scenario_step tests/interop
   [ ${#filter[@]} -eq 0 ] || return 0
   test_step storage/engines/storage --ignored space::real_disk::
-  PROGRAM=$(program_under_test) step "API fuzzing" tests/attack "$form"
+  PROGRAM=$(program_under_test) reads=$DATA_AND_SCRIPTS step "API fuzzing" tests/attack "$form"
 }
 
 group_clients() {
   provide_tools clients
   build_package zajil-tests --test=single
-  PROGRAM=$(program_under_test) step "clients in five languages" clients/check
+  PROGRAM=$(program_under_test) reads=$ALL_FILES step "clients in five languages" clients/check
 }
 
 # The FILTER is a page, such as docs/TUTORIAL.md.
 group_manual() {
   provide_tools manual
   build_package zajil-tests --test=single
-  step "shell examples" python3 -B docs/tools/run_examples.py "$(program_under_test)" "${filter[@]}"
+  PROGRAM=$(program_under_test) reads=$ALL_FILES step "shell examples" \
+    python3 -B docs/tools/run_examples.py "$(program_under_test)" "${filter[@]}"
 }
 
 group_web() {
@@ -115,7 +116,7 @@ group_console() {
     files+=(tests/console/{week,settings,cluster}.test.js)
   fi
   CHROMIUM=${CHROMIUM:-$(command -v chromium-headless-shell)} PROGRAM=$(program_under_test) \
-    ZAJIL_TEST_CQL=$database step browser \
+    ZAJIL_TEST_CQL=$database reads=$DATA_AND_SCRIPTS step browser \
     timeout --foreground "$time_limit" node --test --test-concurrency=1 --test-reporter=spec \
     --test-name-pattern="${filter[0]:-.}" "${files[@]}"
 }
@@ -128,7 +129,7 @@ group_power() {
     ZAJIL_TEST_PREVIOUS=$(tests/machine/previous)
     export ZAJIL_TEST_PREVIOUS
   fi
-  PROGRAM=$(program_under_test) step "power cuts" \
+  PROGRAM=$(program_under_test) reads=$DATA_AND_SCRIPTS step "power cuts" \
     timeout --foreground "$time_limit" tests/machine/run power.py -k "${filter[0]:-test}"
 }
 

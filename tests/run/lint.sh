@@ -20,7 +20,7 @@ lint_files() {
 
 lint_rust() {
   step clippy check_warnings
-  step "rustdoc and its examples" check_documentation
+  reads=$ALL_FILES step "rustdoc and its examples" check_documentation
   step "quick build" check_quick_build
 }
 

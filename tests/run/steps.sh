@@ -9,11 +9,11 @@ begin_run() {
   owns_run=
   [ -z "${ZAJIL_TEST_RUN:-}" ] || return 0
   mkdir -p "$target/test-runs"
-  # The logs of a run are kept for a day, for looking into a failure.
+  # The logs and results of a run are kept for a day, for looking into a failure and for continuing.
   find "$target/test-runs" -mindepth 1 -maxdepth 1 -mtime +0 -exec rm -rf {} +
   ZAJIL_TEST_RUN=$(mktemp -d "$target/test-runs/$(date +%H%M%S)-XXX")
   export ZAJIL_TEST_RUN
-  touch "$ZAJIL_TEST_RUN/steps"
+  touch "$ZAJIL_TEST_RUN/steps" "$ZAJIL_TEST_RUN/tests"
   owns_run=1
 }
 
@@ -24,8 +24,15 @@ begin_run() {
 #
 # Never call this function in a condition: bash would then ignore failures inside the command.
 step() {
-  local name="$group: $1" log TIMEFORMAT='%0R %0U %0S' elapsed user system result
+  local name="$group: $1" log TIMEFORMAT='%0R %0U %0S' elapsed user system result kept
   shift
+  kept=$(result_file "$name" "$@")
+  if [ -n "${ZAJIL_TEST_CONTINUE:-}" ] && [ -s "$kept" ]; then
+    step_status=0
+    end_step "$name" 0 0 "skipped, was $(cat "$kept")"
+    return
+  fi
+  [ -z "$kept" ] || rm -f "$kept"
   log=$ZAJIL_TEST_RUN/${name//[^a-zA-Z0-9]/_}.log
   echo "== $name ..."
   set +e
@@ -35,9 +42,12 @@ step() {
   read -r elapsed user system <"$log.time"
   result=$(describe_result "$step_status" "$log")
   [ "$step_status" -eq 0 ] || [ -z "${ZAJIL_TEST_SIDE_BY_SIDE:-}" ] || cat "$log"
-  echo "== $name: $result after $elapsed s"
-  printf '%s\t%s\t%s\t%s\n' "$name" "$elapsed" "$((user + system))" "$result" \
-    >>"$ZAJIL_TEST_RUN/steps"
+  # An input may have changed while the step ran.
+  if [[ -n $kept && $result == ok* && $kept == "$(result_file "$name" "$@")" ]]; then
+    echo "$result" >"$kept"
+  fi
+  times_of_tests "$name" "$log" | flock "$ZAJIL_TEST_RUN/tests" cat >>"$ZAJIL_TEST_RUN/tests"
+  end_step "$name" "$elapsed" "$((user + system))" "$result"
 }
 
 # Like `step`, for a step without which the following ones cannot run.
@@ -56,6 +66,7 @@ report() {
   local status=$2
   wait
   [ -n "$owns_run" ] || exit "$status"
+  name_slowest_tests
   awk -F '\t' '
     BEGIN { printf "\n%-52s %7s %7s  %s\n", "step", "wall s", "CPU s", "result" }
     { printf "%-52s %7d %7d  %s\n", $1, $2, $3, $4; cpu += $3 }
@@ -85,6 +96,32 @@ report() {
   fi
   printf '\n%s passed\n' "$1"
   exit 0
+}
+
+# Adds a row to the table: NAME ELAPSED_SECONDS CPU_SECONDS RESULT
+end_step() {
+  echo "== $1: $4 after $2 s"
+  printf '%s\t%s\t%s\t%s\n' "$@" >>"$ZAJIL_TEST_RUN/steps"
+}
+
+# Prints the seconds, the step and the name of each test of Rust or Node.js: STEP LOG
+# A test that runs alone can print text between its name and its time.
+times_of_tests() {
+  awk -v step="$1" -v OFS='\t' '
+    /^test [^ ]+ (- should panic )?\.\.\. / { name = $2 }
+    match($0, /(ok|FAILED) <[0-9.]+s>$/) { sub(/.*</, ""); print $0 + 0, step, name }
+    /^ *(✔|✖) .* \([0-9.]+ms\)$/ {
+      seconds = substr($NF, 2) / 1000
+      $1 = $NF = ""
+      print seconds, step, substr($0, 2, length($0) - 2)
+    }' "$2"
+}
+
+name_slowest_tests() {
+  [ -s "$ZAJIL_TEST_RUN/tests" ] || return 0
+  LC_ALL=C sort --reverse --numeric-sort --output="$ZAJIL_TEST_RUN/tests" "$ZAJIL_TEST_RUN/tests"
+  printf '\n%7s  slowest tests, of all in %s\n' "wall s" "$ZAJIL_TEST_RUN/tests"
+  awk -F '\t' 'NR <= 10 { printf "%7.1f  %s: %s\n", $1, $2, $3 }' "$ZAJIL_TEST_RUN/tests"
 }
 
 run_until_failure() (

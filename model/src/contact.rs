@@ -56,6 +56,9 @@ pub struct Contact {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub further_groups: Vec<i64>,
     pub created_at: Timestamp,
+    /// When its phone number was last changed. Versions before 0.8 do not note that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub renumbered_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -101,7 +104,13 @@ impl Contact {
             group_id: None,
             further_groups: Vec::new(),
             created_at,
+            renumbered_at: None,
         }
+    }
+
+    /// An erasure of the phone number before this time does not concern the contact.
+    pub fn has_phone_since(&self) -> Timestamp {
+        self.renumbered_at.unwrap_or(self.created_at)
     }
 
     /// Returns the filled columns, beginning with the name and the label.

@@ -306,7 +306,7 @@ impl People {
         count: &mut usize,
     ) -> Result<(), ContactError> {
         let mut contacts = self.contacts.of_person(account, &erasure.addresses).await?;
-        contacts.retain(|contact| erasure.covers(contact.created_at));
+        contacts.retain(|contact| erasure.covers(contact.has_phone_since()));
         let ids = Vec::from_iter(contacts.iter().map(|contact| contact.id));
         // One at a time, which a full disk still allows.
         for id in ids {

@@ -96,7 +96,7 @@ impl People {
         let contacts = self.contacts.of_person(account, person).await?;
         let refused = self.batches.refused_since(account, person, since).await?;
         let times = replies.iter().map(|record| record.received_at);
-        let times = times.chain(contacts.iter().map(|contact| contact.created_at));
+        let times = times.chain(contacts.iter().map(|contact| contact.has_phone_since()));
         Ok(times.chain(refused.iter().map(|(_, at, _)| *at)).collect())
     }
 }

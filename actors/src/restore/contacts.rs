@@ -97,7 +97,7 @@ impl OldContact<'_> {
         if let Some(new) = merged.as_ref().filter(|new| Some(new.phone) != known_phone) {
             let people = self.restore.opt_outs.list().suppressions(account).await?;
             let owner = contacts.by_phone(account, vec![new.phone]).await?.pop();
-            if people.is_erased(&new.phone.into(), new.created_at) {
+            if people.is_erased(&new.phone.into(), new.has_phone_since()) {
                 merged = None;
             } else if let Some(owner) = owner.flatten().filter(|owner| owner.id != self.id) {
                 if !is_alone || !self.settle_with(&owner, new).await? {

@@ -285,13 +285,14 @@ async fn import_during_an_unfinished_erasure_stays() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn import_keeps_a_contact_that_has_got_an_erased_number() {
+async fn contact_that_has_got_an_erased_number_stays() {
     let shop = Shop::new().await;
     let (node, account) = (shop.others[0], shop.account);
     let contact = shop.at(node).create(account, member(1, 1)).await.unwrap();
     sleep(Duration::from_secs(1)).await;
     let (people, person) = (shop.cluster.engine(node).people(), phone(0).into());
     people.erase(account, &person, "test", None).await.unwrap();
+    sleep(Duration::from_secs(1)).await;
     let renumbering = ContactChange {
         phone: Some(phone(0)),
         ..ContactChange::default()
@@ -300,6 +301,8 @@ async fn import_keeps_a_contact_that_has_got_an_erased_number() {
     renumbered.await.unwrap();
 
     let added = shop.import_list(node, member(0, 2)).await;
+    let people = shop.cluster.engine(shop.owner).people();
+    people.finish_erasures().await.unwrap();
 
     let found = shop.contact(node, 0).await.unwrap();
     assert_eq!((added, found.id), (0, contact.id));
@@ -337,4 +340,22 @@ async fn erasure_without_a_writer_is_finished_later() {
         (shop.contact(node, 0).await, shop.size(node, None).await),
         (None, 1)
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_deletes_a_contact_that_has_got_its_number_before() {
+    let shop = Shop::new().await;
+    let (node, account) = (shop.others[0], shop.account);
+    let contact = shop.at(node).create(account, member(1, 1)).await.unwrap();
+    let renumbering = ContactChange {
+        phone: Some(phone(0)),
+        ..ContactChange::default()
+    };
+    let renumbered = shop.at(node).update(account, contact.id, renumbering);
+    renumbered.await.unwrap();
+
+    let (people, person) = (shop.cluster.engine(node).people(), phone(0).into());
+    let erased = people.erase(account, &person, "test", None).await.unwrap();
+
+    assert_eq!((erased.contacts, shop.size(node, None).await), (1, 0));
 }

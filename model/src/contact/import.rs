@@ -30,8 +30,8 @@ pub struct ImportRow {
     pub creates: bool,
     /// If the person was erased: the first time that the erasure does not cover.
     pub after_erasure: Option<Timestamp>,
-    /// Whether that erasure has still to delete the person's contact. Once it has, an older contact
-    /// with this number is somebody's who has got the number since.
+    /// Whether that erasure has still to delete the person's contact. Once it has, every contact
+    /// with this number is newer, even if a clock or an earlier version has dated it before.
     pub is_being_erased: bool,
 }
 
@@ -78,7 +78,10 @@ impl ImportRow {
     /// Whether an unfinished erasure has still to delete a contact. The row must not change such a
     /// contact, or it would be deleted with it.
     pub(super) fn finds_erased(&self, contact: &Contact) -> bool {
-        self.is_being_erased && self.after_erasure.is_some_and(|at| contact.created_at < at)
+        self.is_being_erased
+            && self
+                .after_erasure
+                .is_some_and(|at| contact.has_phone_since() < at)
     }
 }
 

@@ -247,7 +247,7 @@ impl Contacts {
             contact.phone.into(),
         );
         let consent = stored.stored_consent(account, &person).await?;
-        Ok(consent.erased_at() >= Some(contact.created_at))
+        Ok(consent.erased_at() >= Some(contact.has_phone_since()))
     }
 
     async fn count_members(

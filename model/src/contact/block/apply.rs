@@ -80,6 +80,12 @@ impl Block {
             let (names, length) = (Columns::MAX_NAMES, Columns::MAX_NAME);
             return Err(problem::column_name_not_added(column, names, length).at("columns"));
         }
+        if change
+            .phone
+            .is_some_and(|new| !notations(contact.phone).any(|own| own == new))
+        {
+            contact.renumbered_at = Some(self.now);
+        }
         change.apply(&mut contact)?;
         let id = contact.id;
         // A contact keeps its number, even if an earlier version has stored both notations.

@@ -34,6 +34,8 @@ pub(super) struct Entry {
     stored: Option<Vec<Change>>,
     /// More than `stored` may be stored.
     is_doubtful: bool,
+    /// The request is an import that can be repeated, whatever it has stored.
+    is_import: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -56,6 +58,7 @@ impl Trail {
                 begun: None,
                 stored: None,
                 is_doubtful: false,
+                is_import: false,
             }));
             self.0.lock().push(Arc::clone(&caller));
             // A download leaves only after its entry is concluded.
@@ -75,7 +78,10 @@ impl Trail {
             let Some(entry) = caller.entry.lock().take() else {
                 continue;
             };
-            note = note.or_else(|| entry.note());
+            note = note.or_else(|| match entry.note()? {
+                note if entry.is_import => Some(problem::import_can_be_repeated(note)),
+                note => Some(note),
+            });
             let stays = is_unknown || (error.is_some() && entry.is_doubtful);
             let (begun, now) = (entry.begun.filter(|_| !stays), api.now());
             let intended = Vec::from_iter(error.is_none().then_some(entry.intent));
@@ -144,6 +150,18 @@ impl Caller {
     /// Reports that a step with several writes has failed.
     pub(crate) fn may_have_changed(&self) {
         self.edit(|entry| entry.is_doubtful = true);
+    }
+
+    /// Converts the error of an import, which unlike most requests is safe to repeat.
+    pub(crate) fn interrupted_import(&self, error: impl Into<ApiError>) -> ApiError {
+        let error = error.into();
+        let is_unknown = error.error_code() == problem::ErrorCode::OutcomeUnknown;
+        self.edit(|entry| entry.is_import = is_unknown || error.ends_soon());
+        if is_unknown {
+            self.may_have_changed();
+            return problem::import_interrupted().into();
+        }
+        error
     }
 
     /// Converts the error of a step that an owner or a channel may have done without responding.

@@ -120,7 +120,8 @@ async fn run(
         if reader.layout.has_rows {
             check_declared(&request.consent, &import.columns)?;
         }
-        writer.import(rows).await?;
+        let imported = writer.import(rows).await;
+        imported.map_err(|error| call.interrupted_import(error))?;
     }
     // The sender gets the warnings only now, so an interrupted import has asked nothing.
     if matches!(mode, Mode::Store) && reader.layout.has_rows {

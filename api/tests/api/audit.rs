@@ -151,6 +151,21 @@ async fn broken_import_logs_and_says_what_it_stored() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn interrupted_import_of_contacts_says_that_it_can_be_repeated() {
+    let server = TestServer::new().await;
+    let list = long_list(Ok(String::new()));
+
+    let (midway, _) = tokio::join!(
+        post(&server, "/contacts/import", "text/csv", list),
+        sleep(SECOND).then(|()| server.engine.close_store())
+    );
+
+    assert_eq!(midway.code(), "outcome_unknown");
+    let message = midway.json()["message"].to_string();
+    assert!(message.contains("safely repeat the import"), "{message}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_a_request_that_stored_nothing_is_unavailable() {
     let server = TestServer::new().await;
     let import = || {

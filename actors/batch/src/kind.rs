@@ -162,7 +162,9 @@ impl ActorKind for BatchKind {
         }
         let reviews = batches.kind().reviews.fetch_add(1, Ordering::Relaxed) + 1;
         if reviews.is_multiple_of(REVIEWS_PER_SEARCH) {
-            Self::search_soon(batches, &Vec::from_iter(Shard::all()));
+            let all = batches.clone();
+            let search = async move { Self::open_due_batches(&all, None).await };
+            batches.kind().ports.tracker.spawn(search);
         }
     }
 }
@@ -186,9 +188,12 @@ impl BatchKind {
         Ok(open)
     }
 
-    /// Opens every unfinished batch of these shards that needs an actor even without a request. If a
-    /// batch cannot be read, skips it until the next search.
-    pub(super) async fn open_due_batches(actors: &OwnedActors<Self>, shards: BTreeSet<Shard>) {
+    /// Opens every unfinished batch that needs an actor even without a request, in some shards or in
+    /// all. If a batch cannot be read, skips it until the next search.
+    pub(super) async fn open_due_batches(
+        actors: &OwnedActors<Self>,
+        only: Option<BTreeSet<Shard>>,
+    ) {
         let ports = &actors.kind().ports;
         let active = store::active(&*ports.rows, None).await;
         let active = active
@@ -198,7 +203,10 @@ impl BatchKind {
             let Ok(epoch) = ports.owned_epoch(id.shard()) else {
                 continue;
             };
-            if !shards.contains(&id.shard()) || actors.read(id, |_| ()).is_some() {
+            let is_other = only
+                .as_ref()
+                .is_some_and(|only| !only.contains(&id.shard()));
+            if is_other || actors.read(id, |_| ()).is_some() {
                 continue;
             }
             let Err(error) = Self::open_if_due(actors, epoch, account, id).await else {
@@ -245,7 +253,7 @@ impl BatchKind {
         actors.kind().ports.tracker.spawn(async move {
             tokio::time::sleep(SEARCH_DEBOUNCE).await;
             let shards = std::mem::take(&mut *batches.kind().due_shards.lock());
-            Self::open_due_batches(&batches, shards).await;
+            Self::open_due_batches(&batches, Some(shards)).await;
         });
     }
 }

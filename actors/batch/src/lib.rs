@@ -236,7 +236,7 @@ impl Batches {
             has_converted_attempts: AtomicBool::new(false),
             retried_totals: attempts::retried::TotalsCache::default(),
         });
-        BatchKind::open_due_batches(&inner.open, Shard::all().collect()).await;
+        BatchKind::open_due_batches(&inner.open, None).await;
         Self(inner)
     }
 

@@ -134,7 +134,7 @@ impl Instances {
         for handle in self.registry.all() {
             handle.send(InstanceMsg::Reload);
         }
-        self.wake_all(|_| true).await
+        self.wake_all(None).await
     }
 
     /// Resumes sending if another node ended the hold.

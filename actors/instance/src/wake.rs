@@ -44,24 +44,24 @@ impl Instances {
         let wake = || async {
             // A shard that is being handed over must not get new actors.
             only.map_or(Ok(()), |group| self.node.ensure_owned(group.first()))?;
-            self.wake_all(|shard| only.is_none_or(|group| group.shards().any(|own| own == shard)))
-                .await
+            self.wake_all(only).await
         };
         let job = self.node.duties.job("instance_start");
         job.retry(WAKE_AGAIN, wake).await;
     }
 
-    /// Starts the instances of the selected shards that have work, and then their linked devices.
+    /// Starts the instances that have work and then the linked devices, of one group or of all shards.
     ///
     /// # Errors
     /// One of the errors. The other instances were started in spite of it.
-    pub(crate) async fn wake_all(
-        &self,
-        of: impl Fn(Shard) -> bool + Sync,
-    ) -> Result<(), EngineError> {
-        let mut woken = self.wake_with_work(&of).await;
-        let mut shards = Vec::from_iter(Shard::all());
-        shards.retain(|shard| of(*shard) && self.node.ownership.owns(*shard));
+    pub(crate) async fn wake_all(&self, only: Option<ShardGroup>) -> Result<(), EngineError> {
+        let mut shards: Vec<Shard> = match only {
+            Some(group) => group.shards().collect(),
+            None => Shard::all().collect(),
+        };
+        let is_chosen = |shard| only.is_none() || shards.contains(&shard);
+        let mut woken = self.wake_with_work(is_chosen).await;
+        shards.retain(|shard| self.node.ownership.owns(*shard));
         for shard in RECORDS.without_empty(&*self.node.store, shards).await {
             woken = woken.and(self.wake_devices(shard).await);
         }

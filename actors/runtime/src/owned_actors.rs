@@ -9,6 +9,7 @@
 //!
 //! If a supervisor fails, the actors of its shard restart, and other shards are not affected.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -92,11 +93,9 @@ impl<K: ActorKind> OwnedActors<K> {
     async fn tick(self, interval: Duration) {
         loop {
             tokio::time::sleep(interval).await;
-            let actors = self.clone();
-            // Run `on_tick` in its own task, so that a panic does not stop the following ticks.
-            let tick = self.0.tasks.spawn(async move { K::on_tick(&actors) });
-            if let Err(error) = tick.await {
-                tracing::error!(%error, "the regular work of a kind of actors failed");
+            // A panic must not stop the following ticks. The panic hook logs its message.
+            if catch_unwind(AssertUnwindSafe(|| K::on_tick(&self))).is_err() {
+                tracing::error!("the regular work of a kind of actors failed");
             }
         }
     }

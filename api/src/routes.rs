@@ -1,6 +1,6 @@
 //! Puts together the service of the Integration and Dashboard APIs from the routes of all features.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
 use axum::routing::get;
 use zajil_contract::route::RouteInfo;
@@ -52,7 +52,6 @@ const FEATURES: [fn(&mut Router<ApiState>); 25] = [
 /// and callbacks from channels.
 pub fn integration_router(state: ApiState) -> Middleware {
     let mut router = features();
-    let routes = router.routes();
     graph::serve(&mut router);
     let open = openapi::PATHS.into_iter();
     let table = RouteTable::new(&router.routes(), open.chain(docs::PATHS).chain([CALLBACKS]));
@@ -61,17 +60,18 @@ pub fn integration_router(state: ApiState) -> Middleware {
         .into_axum()
         .merge(docs::router())
         .route(CALLBACKS, callbacks);
-    // They take longer than the rest of a start, and most nodes are never asked for them.
-    let documents = Arc::new(LazyLock::new(move || openapi::documents(&routes)));
     for (index, path) in openapi::PATHS.into_iter().enumerate() {
-        let documents = Arc::clone(&documents);
-        let serve = move |url| async move { openapi::respond(&url, &documents[index]) };
+        let serve = move |url| async move { openapi::respond(&url, &DOCUMENTS[index]) };
         router = router.route(path, get(serve));
     }
     let router =
         router.method_not_allowed_fallback(async || ApiError::from(problem::method_not_allowed()));
     Middleware::new(state.clone(), table, router.with_state(state))
 }
+
+/// They take longer than the rest of a start, and most nodes are never asked for them.
+static DOCUMENTS: LazyLock<[String; 3]> =
+    LazyLock::new(|| openapi::documents(&features().routes()));
 
 fn features() -> Router<ApiState> {
     let mut router = Router::new();

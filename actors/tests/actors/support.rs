@@ -62,6 +62,14 @@ pub(crate) struct World {
     pub(crate) clock: Arc<dyn Clock>,
 }
 
+/// Runs one of a test's cases with a paused clock of its own. Its engines end with it, instead of
+/// ticking through the hours of all later cases.
+pub(crate) fn run_case<T>(case: impl Future<Output = T>) -> T {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().start_paused(true).build();
+    runtime.unwrap().block_on(case)
+}
+
 pub(crate) fn phone(text: &str) -> Phone {
     Phone::parse(text).unwrap()
 }

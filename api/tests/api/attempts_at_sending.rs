@@ -125,6 +125,8 @@ async fn retry_after_the_end_needs_a_new_end() {
     let first = to_club(&server, json!({ "end_at": SOON })).await;
     report_events(&server, first, [vec![Expired]]).await;
     assert_eq!(send(&server, first).await, ["01 expired"]);
+    // The end has passed.
+    tokio::time::sleep(std::time::Duration::from_secs(300)).await;
 
     assert_eq!(shown(&server, first).await["retry_options"], json!([]));
     assert!(

@@ -79,10 +79,16 @@ pub(crate) async fn contact_path(server: &TestServer, person: u8) -> String {
     format!("/contacts/{}", found[0].as_ref().unwrap().id)
 }
 
-/// Waits until after [`SOON`]. Returns the last two digits of each recipient, with `sent` or with
-/// the reason or status of their row.
+/// Waits until a batch has ended, or until after [`SOON`]. Returns the last two digits of each
+/// recipient, with `sent` or with the reason or status of their row.
 pub(crate) async fn fates(server: &TestServer, id: BatchId) -> Vec<String> {
-    tokio::time::sleep(Duration::from_secs(420)).await;
+    for seconds in [3, 7, 20, 60, 240, 90] {
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+        let batch = server.engine.batches().record(server.account, id).await;
+        if batch.unwrap().life.state.is_ended() {
+            break;
+        }
+    }
     let page = server
         .engine
         .batches()

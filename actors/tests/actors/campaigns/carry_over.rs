@@ -31,7 +31,7 @@ use super::{RATE, seconds};
 use crate::support::batches::{club, copy_audience, new_batch, rows};
 use crate::support::people::{inbound_page, nth_person, report, suppresses, written};
 use crate::support::simulated_receiver::SimulatedReceiver;
-use crate::support::{World, per_second, phone};
+use crate::support::{World, per_second, phone, run_case};
 
 mod contacts;
 mod deleted_account;
@@ -315,29 +315,32 @@ async fn later_webhook_gets_events_after_the_release() {
     assert_eq!(receiver.wait("sent", 2).await.len(), 2);
 }
 
-#[tokio::test(start_paused = true)]
-async fn interrupted_carry_over_sends_each_row_once() {
+#[test]
+fn interrupted_carry_over_sends_each_row_once() {
     for stored in 0.. {
-        let mut site = Site::new().await;
-        site.back_up().await;
-        site.world.start_batch(site.world.offer_batch(), 400).await;
-        site.restore().await;
-        let (parts, before) = (site.parts().await, site.sent());
-        let is_last = stored == parts.len();
-        site.store_parts(parts.into_iter().take(stored)).await;
-        site.world.engine.drain(Duration::from_secs(10)).await;
-        site.world.crash_and_restart().await;
+        let is_last = run_case(async {
+            let mut site = Site::new().await;
+            site.back_up().await;
+            site.world.start_batch(site.world.offer_batch(), 400).await;
+            site.restore().await;
+            let (parts, before) = (site.parts().await, site.sent());
+            let is_last = stored == parts.len();
+            site.store_parts(parts.into_iter().take(stored)).await;
+            site.world.engine.drain(Duration::from_secs(10)).await;
+            site.world.crash_and_restart().await;
 
-        site.carry_over_and_release().await;
+            site.carry_over_and_release().await;
 
-        let frames = site.world.whatsapp.frames();
-        let people = BTreeSet::from_iter(frames.iter().map(|frame| frame.recipient));
-        assert!((1..400).contains(&before), "{before}");
-        assert_eq!(
-            (frames.len(), people.len()),
-            (400, 400),
-            "after {stored} parts"
-        );
+            let frames = site.world.whatsapp.frames();
+            let people = BTreeSet::from_iter(frames.iter().map(|frame| frame.recipient));
+            assert!((1..400).contains(&before), "{before}");
+            assert_eq!(
+                (frames.len(), people.len()),
+                (400, 400),
+                "after {stored} parts"
+            );
+            is_last
+        });
         if is_last {
             break;
         }

@@ -14,7 +14,7 @@ use zajil_transport::{Quality, SessionEvent, TransportEvent};
 
 use super::{ANNA, seconds};
 use crate::support::people::{person, report, written};
-use crate::support::{World, opt_out, per_second, silent_once, text};
+use crate::support::{World, opt_out, per_second, run_case, silent_once, text};
 
 const HOUR: u64 = 3_600;
 const BLOCKED: Health = Health::Blocked(Failure::of(Reason::Restricted));
@@ -133,60 +133,66 @@ impl Held {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn confirmed_restriction_stays_until_the_channel_lifts_it() {
+#[test]
+fn confirmed_restriction_stays_until_the_channel_lifts_it() {
     for scope in [HoldScope::Account, HoldScope::FirstContacts] {
-        let mut held = Held::new(with_health(Some(BLOCKED)).await, scope).await;
-        for wanted in [DesiredSession::Disconnected, DesiredSession::Connected] {
-            held.world.change(|instance| instance.wanted = wanted).await;
-        }
-        held.world.whatsapp.files.set_health(None);
-        held.world.crash_and_restart().await;
-        assert_eq!(held.check().await, Some(NextStep::Confirmed));
-        assert_eq!(held.attempts_after(HOUR + 600).await, 0, "{scope:?}");
+        run_case(async {
+            let mut held = Held::new(with_health(Some(BLOCKED)).await, scope).await;
+            for wanted in [DesiredSession::Disconnected, DesiredSession::Connected] {
+                held.world.change(|instance| instance.wanted = wanted).await;
+            }
+            held.world.whatsapp.files.set_health(None);
+            held.world.crash_and_restart().await;
+            assert_eq!(held.check().await, Some(NextStep::Confirmed));
+            assert_eq!(held.attempts_after(HOUR + 600).await, 0, "{scope:?}");
 
-        held.world
-            .whatsapp
-            .files
-            .set_health(Some(Health::Available));
+            held.world
+                .whatsapp
+                .files
+                .set_health(Some(Health::Available));
 
-        assert_eq!(held.attempts_after(305).await, 3, "{scope:?}");
+            assert_eq!(held.attempts_after(305).await, 3, "{scope:?}");
+        });
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn restriction_that_health_does_not_show_ends_by_trial() {
+#[test]
+fn restriction_that_health_does_not_show_ends_by_trial() {
     let healths = [Some(Health::Limited), Some(Health::Available), None];
     for (scope, health) in SCOPES.into_iter().zip(healths) {
-        let held = Held::new(with_health(health).await, scope).await;
+        run_case(async {
+            let held = Held::new(with_health(health).await, scope).await;
 
-        assert_eq!(held.attempts_after(HOUR - 60).await, 0, "{scope:?}");
-        assert_eq!(held.attempts_after(120).await, 1, "{scope:?}");
-        assert_eq!(held.attempts_after(120).await, 3, "{scope:?}");
+            assert_eq!(held.attempts_after(HOUR - 60).await, 0, "{scope:?}");
+            assert_eq!(held.attempts_after(120).await, 1, "{scope:?}");
+            assert_eq!(held.attempts_after(120).await, 3, "{scope:?}");
+        });
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn refused_trial_waits_and_is_the_only_one_that_hour() {
+#[test]
+fn refused_trial_waits_and_is_the_only_one_that_hour() {
     for scope in [HoldScope::Account, HoldScope::FirstContacts] {
-        let world = with_health(Some(Health::Limited)).await;
-        world.whatsapp.set_script(silent_once());
-        let mut held = Held::new(world, scope).await;
-        assert_eq!(held.check().await, Some(NextStep::Trial));
-        assert_eq!(held.attempts_after(3).await, 1);
+        run_case(async {
+            let world = with_health(Some(Health::Limited)).await;
+            world.whatsapp.set_script(silent_once());
+            let mut held = Held::new(world, scope).await;
+            assert_eq!(held.check().await, Some(NextStep::Trial));
+            assert_eq!(held.attempts_after(3).await, 1);
 
-        held.refuse_trial(Refusal::Hold {
-            scope: HoldScope::Account,
-            seconds: 3_600,
-        })
-        .await;
-        held.world.whatsapp.set_script(json!({}));
-        held.world.crash_and_restart().await;
+            held.refuse_trial(Refusal::Hold {
+                scope: HoldScope::Account,
+                seconds: 3_600,
+            })
+            .await;
+            held.world.whatsapp.set_script(json!({}));
+            held.world.crash_and_restart().await;
 
-        assert!(matches!(held.check().await, Some(NextStep::TrialAt(_))));
-        assert_eq!(held.holds().await, std::slice::from_ref(&held.hold));
-        assert_eq!(held.attempts_after(HOUR - 60).await, 1, "{scope:?}");
-        assert_eq!(held.attempts_after(600).await, 1 + 3, "{scope:?}");
+            assert!(matches!(held.check().await, Some(NextStep::TrialAt(_))));
+            assert_eq!(held.holds().await, std::slice::from_ref(&held.hold));
+            assert_eq!(held.attempts_after(HOUR - 60).await, 1, "{scope:?}");
+            assert_eq!(held.attempts_after(600).await, 1 + 3, "{scope:?}");
+        });
     }
 }
 

@@ -22,6 +22,7 @@ use super::{code, like_meta, seconds};
 use crate::campaigns::rules::per_minute;
 use crate::support::batches::rows;
 use crate::support::faulty_store::FaultyStore;
+use crate::support::run_case;
 use crate::support::test_cluster::TestCluster;
 
 const NUMBERS: usize = 12;
@@ -147,36 +148,38 @@ async fn slow_number_takes_places_only_for_its_next_messages() {
     assert!(places.abs_diff(sent) <= 2 * NUMBERS, "{places} for {sent}");
 }
 
-#[tokio::test(start_paused = true)]
-async fn slow_database_does_not_cut_the_rate_of_a_campaign() {
+#[test]
+fn slow_database_does_not_cut_the_rate_of_a_campaign() {
     // Each number has a slot every 30 seconds, every 3 seconds, and three times a second.
     for a_minute in [2, 20, 180].map(|each| each * NUMBERS) {
-        let campaign = Campaign::with_rate(a_minute, 5 * a_minute + 500).await;
-        campaign.slow_down();
-        // A number learns how slow the database is from its first rows, which cost it some slots.
-        seconds(20 + (4 * 60 * NUMBERS / a_minute) as u64).await;
-        let (before, in_two_seconds) = (campaign.sent(), a_minute / 30);
-        let (mut at_risk, mut ahead) = (0, 0);
+        run_case(async {
+            let campaign = Campaign::with_rate(a_minute, 5 * a_minute + 500).await;
+            campaign.slow_down();
+            // A number learns how slow the database is from its first rows, which cost it some slots.
+            seconds(20 + (4 * 60 * NUMBERS / a_minute) as u64).await;
+            let (before, in_two_seconds) = (campaign.sent(), a_minute / 30);
+            let (mut at_risk, mut ahead) = (0, 0);
 
-        // A claim takes two or three requests, and may wait for a commit that takes as many.
-        for requests in [2, 5, 3, 6, 4].into_iter().cycle().take(120) {
-            campaign.faults.delay_claims(RESPONSE_TIME * requests);
-            seconds(1).await;
-            at_risk = at_risk.max(campaign.at_risk());
-            ahead = ahead.max(campaign.places().saturating_sub(campaign.sent()));
-        }
-        let sent = campaign.sent() - before;
-        campaign.speed_up();
-        seconds(65).await;
+            // A claim takes two or three requests, and may wait for a commit that takes as many.
+            for requests in [2, 5, 3, 6, 4].into_iter().cycle().take(120) {
+                campaign.faults.delay_claims(RESPONSE_TIME * requests);
+                seconds(1).await;
+                at_risk = at_risk.max(campaign.at_risk());
+                ahead = ahead.max(campaign.places().saturating_sub(campaign.sent()));
+            }
+            let sent = campaign.sent() - before;
+            campaign.speed_up();
+            seconds(65).await;
 
-        println!("{a_minute} a minute: {sent} sent, {at_risk} at risk, {ahead} places ahead");
-        assert!(sent * 100 >= 2 * a_minute * 90);
-        assert!(at_risk <= in_two_seconds + 2);
-        assert!(ahead <= 3 * in_two_seconds + NUMBERS);
-        let frames = campaign.cluster.whatsapp.frames();
-        let spans = frames.windows(a_minute + 1);
-        let shortest = spans.map(|all| all[a_minute].at.since(all[0].at)).min();
-        assert!(shortest > Some(Duration::from_secs(60)), "{shortest:?}");
+            println!("{a_minute} a minute: {sent} sent, {at_risk} at risk, {ahead} places ahead");
+            assert!(sent * 100 >= 2 * a_minute * 90);
+            assert!(at_risk <= in_two_seconds + 2);
+            assert!(ahead <= 3 * in_two_seconds + NUMBERS);
+            let frames = campaign.cluster.whatsapp.frames();
+            let spans = frames.windows(a_minute + 1);
+            let shortest = spans.map(|all| all[a_minute].at.since(all[0].at)).min();
+            assert!(shortest > Some(Duration::from_secs(60)), "{shortest:?}");
+        });
     }
 }
 
@@ -226,17 +229,19 @@ async fn cap_that_hangs_leaves_the_daily_limit_to_login_codes() {
     );
 }
 
-#[tokio::test(start_paused = true)]
-async fn slow_database_gets_no_more_calls_for_a_message() {
+#[test]
+fn slow_database_gets_no_more_calls_for_a_message() {
     for (rate, count) in [(SLOW_RATE, 240), (5.0, 1_000)] {
-        let campaign = Campaign::start(rate, 3_000).await;
+        run_case(async {
+            let campaign = Campaign::start(rate, 3_000).await;
 
-        let quick = campaign.calls_for(count).await;
-        campaign.slow_down();
-        let slow = campaign.calls_for(count).await;
+            let quick = campaign.calls_for(count).await;
+            campaign.slow_down();
+            let slow = campaign.calls_for(count).await;
 
-        // Which numbers happen to share a write changes the count by a few percent.
-        assert!(slow <= quick + quick / 20, "{slow} instead of {quick}");
+            // Which numbers happen to share a write changes the count by a few percent.
+            assert!(slow <= quick + quick / 20, "{slow} instead of {quick}");
+        });
     }
 }
 

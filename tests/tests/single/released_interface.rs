@@ -353,6 +353,8 @@ fn read(line: &str) -> Result<()> {
 fn command_lines_and_settings_of_released_versions_are_valid() -> Result<()> {
     let mut lines = released_lines("commands.txt")?;
     lines.extend(released_lines("settings.txt")?);
+    // The quick build has no single sign-on, so only the full build checks its settings.
+    lines.retain(|line| cfg!(feature = "full") || !line.contains("sso.issuer="));
 
     let refused = lines.iter().filter_map(|line| {
         let error = read(line).err()?;

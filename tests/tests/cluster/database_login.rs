@@ -24,7 +24,10 @@ async fn login_survives_each_server_after_the_advice() -> Result<()> {
     cql.run(1, "GRANT ALL ON ALL KEYSPACES TO zajil").await?;
     let builder = ClusterBuilder::new().nodes(1);
     let mut cluster = builder.start_on(cql.clone(), "cluster login").await?;
-    let warnings = |log: String| log.matches(ADVICE).count();
+    let warnings = |log: String| {
+        log.matches("give the keyspace system_auth 3 copies")
+            .count()
+    };
     assert_eq!(warnings(cluster.node(1).log()), 1);
 
     cluster.stop(1).await?;

@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use zajil_tests::program;
 
-/// The quick build on x86-64, when the size was last accepted.
+/// The quick build of version 0.7 on x86-64.
 #[cfg(not(feature = "full"))]
 const ACCEPTED: Size = Size {
     functions: 414_000,
@@ -18,8 +18,8 @@ const ACCEPTED: Size = Size {
 /// The full build, which is the one that CI has. It contains the code of the quick build.
 #[cfg(feature = "full")]
 const ACCEPTED: Size = Size {
-    functions: 500_000,
-    bytes: 115_000_000,
+    functions: 498_868,
+    bytes: 115_154_152,
 };
 
 /// Enough to show which generic function a change has multiplied.
@@ -38,8 +38,8 @@ impl Size {
     }
 
     /// Other processors have other instructions, so only the number of functions counts there.
-    fn is_a_tenth_above(self, accepted: Self) -> bool {
-        let is_above = |now: u64, before: u64| now > before + before / 10;
+    fn is_5_percent_above(self, accepted: Self) -> bool {
+        let is_above = |now: u64, before: u64| now > before + before / 20;
         is_above(self.functions, accepted.functions)
             || (cfg!(target_arch = "x86_64") && is_above(self.bytes, accepted.bytes))
     }
@@ -66,7 +66,7 @@ fn most_copied(copies: HashMap<&str, Size>) -> Result<String> {
 }
 
 #[test]
-fn machine_code_grows_by_at_most_a_tenth() -> Result<()> {
+fn machine_code_grows_by_at_most_5_percent() -> Result<()> {
     let mut nm = Command::new("nm");
     nm.args(["--print-size", "--demangle", "--defined-only", "--no-sort"]);
     let listed = nm.arg(program::path()).output();
@@ -80,8 +80,8 @@ fn machine_code_grows_by_at_most_a_tenth() -> Result<()> {
 
     ensure!(total.functions > 10_000, "nm has found no functions");
     ensure!(
-        !total.is_a_tenth_above(ACCEPTED),
-        "the program has {total:?}, which is more than a tenth above {ACCEPTED:?}: see \
+        !total.is_5_percent_above(ACCEPTED),
+        "the program has {total:?}, which is more than 5 % above {ACCEPTED:?}: see \
          CONTRIBUTING.md#keep-the-build-short\n{}",
         most_copied(copies)?
     );

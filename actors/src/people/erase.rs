@@ -58,7 +58,7 @@ pub struct Erasure {
     has_links: bool,
     /// Set when all rows are deleted.
     #[serde(default)]
-    pub(super) begun_at: Option<Timestamp>,
+    begun_at: Option<Timestamp>,
     /// Whether `at` is still to be moved behind data that is dated ahead.
     #[serde(default)]
     pub(super) may_move: bool,

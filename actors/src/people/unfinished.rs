@@ -94,14 +94,13 @@ impl People {
         finished
     }
 
-    /// Returns the people whose erasure may have rows left to delete, by [`Address::consent_key`].
+    /// Returns the people whose erasure will run once more, by [`Address::consent_key`].
     #[boxed]
     pub async fn being_erased(&self, account: AccountId) -> Result<BTreeSet<Address>, StoreError> {
         let (mut scan, mut people) = (Self::ROWS.scan(account), BTreeSet::new());
         while let Some(rows) = scan.next(&*self.node.store, SCAN_ROWS).await? {
             // The duty reports a damaged row.
-            let erasures = rows.iter().filter_map(|row| row.value().ok());
-            for erasure in erasures.filter(|erasure| erasure.begun_at.is_none()) {
+            for erasure in rows.iter().filter_map(|row| row.value().ok()) {
                 people.extend(erasure.addresses.iter().map(Address::consent_key));
             }
         }

@@ -343,6 +343,24 @@ async fn erasure_without_a_writer_is_finished_later() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn another_spelling_is_no_new_number() {
+    let shop = Shop::new().await;
+    let [old, new] = ["+541123456789", "+5491123456789"].map(crate::support::phone);
+    let (contacts, account) = (shop.at(shop.owner), shop.account);
+    let created = contacts.create(account, NewContact::with_columns(old, Columns::default()));
+    let created = created.await.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    let change = ContactChange {
+        phone: Some(new),
+        ..ContactChange::default()
+    };
+
+    let changed = contacts.update(account, created.id, change).await.unwrap();
+
+    assert_eq!(changed.has_phone_since(), created.created_at);
+}
+
+#[tokio::test(start_paused = true)]
 async fn erasure_deletes_a_contact_that_has_got_its_number_before() {
     let shop = Shop::new().await;
     let (node, account) = (shop.others[0], shop.account);

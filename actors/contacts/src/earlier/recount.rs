@@ -217,6 +217,7 @@ impl Contacts {
                 None => None,
             };
             if self.was_missed_by_erasure(account, contact).await? {
+                tracing::warn!(%account, %id, "deleting a contact that an erasure has missed");
                 step.changes.push(replace(contact.clone(), None));
             } else if let Some(other) = other.filter(|other| other.phone == contact.phone) {
                 // A third contact with this number has its turn when the step is repeated.

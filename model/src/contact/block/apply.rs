@@ -80,10 +80,9 @@ impl Block {
             let (names, length) = (Columns::MAX_NAMES, Columns::MAX_NAME);
             return Err(problem::column_name_not_added(column, names, length).at("columns"));
         }
-        if change
-            .phone
-            .is_some_and(|new| !notations(contact.phone).any(|own| own == new))
-        {
+        // An erasure concerns all spellings of a number.
+        let person = contact.phone.opt_out_key();
+        if change.phone.is_some_and(|new| new.opt_out_key() != person) {
             contact.renumbered_at = Some(self.now);
         }
         change.apply(&mut contact)?;

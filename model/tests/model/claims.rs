@@ -72,3 +72,15 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn claim_above_the_limit_is_refused() {
+    let (mut claims, limit) = (Claims::default(), MAX_CLAIMS as u64);
+    for n in 0..limit {
+        assert!(claims.claim(message(n), 1).is_ok(), "{n}");
+    }
+
+    let refused = claims.claim(message(limit), 1);
+
+    assert_eq!(refused, Err(ClaimError::LimitReached));
+}

@@ -46,7 +46,7 @@ step() {
   if [[ -n $kept && $result == ok* && $kept == "$(result_file "$name" "$@")" ]]; then
     echo "$result" >"$kept"
   fi
-  times_of_tests "$name" "$log" | flock "$ZAJIL_TEST_RUN/tests" cat >>"$ZAJIL_TEST_RUN/tests"
+  times_of_tests "$name" "$log" | flock "$ZAJIL_TEST_RUN" cat >>"$ZAJIL_TEST_RUN/tests"
   end_step "$name" "$elapsed" "$((user + system))" "$result"
 }
 

@@ -112,8 +112,9 @@ times_of_tests() {
     match($0, /(ok|FAILED) <[0-9.]+s>$/) { sub(/.*</, ""); print $0 + 0, step, name }
     /^ *(✔|✖) .* \([0-9.]+ms\)$/ {
       seconds = substr($NF, 2) / 1000
-      $1 = $NF = ""
-      print seconds, step, substr($0, 2, length($0) - 2)
+      sub(/^ *[^ ]+ /, "")
+      sub(/ [^ ]+$/, "")
+      print seconds, step, $0
     }' "$2"
 }
 

@@ -11,6 +11,7 @@ group_lint() {
 # These checks need no build, so `./test full` runs them while the compiler works.
 lint_files() {
   step scripts check_scripts
+  step "continued runs" tests/run/check
   step workflows check_workflows
   step "types of the Python scripts" check_python_types
   step "licences and bans" check_dependencies

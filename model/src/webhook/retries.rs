@@ -141,17 +141,22 @@ impl<E: FeedItem> Retries<E> {
     ) -> Vec<Retry<E>> {
         let waiting = self.waiting.iter().map(|(_, number)| *number);
         let due = self.due.iter().map(|(.., number)| *number);
-        let mut numbers = self.excess(waiting.collect(), max_waiting);
-        numbers.extend(self.excess(due.collect(), max_due));
+        let mut numbers = self.excess(waiting, max_waiting);
+        numbers.extend(self.excess(due, max_due));
         numbers.sort_unstable();
         let remove = |number| self.remove(number, chats);
         numbers.into_iter().filter_map(remove).collect()
     }
 
-    fn excess(&self, mut numbers: Vec<u64>, max: usize) -> Vec<u64> {
-        numbers.sort_by_key(|number| Reverse((self.all[number].queued.event.part(), *number)));
-        numbers.truncate(numbers.len().saturating_sub(max));
-        numbers
+    fn excess(&self, numbers: impl ExactSizeIterator<Item = u64>, max: usize) -> Vec<u64> {
+        let count = numbers.len().saturating_sub(max);
+        if count == 0 {
+            return Vec::new();
+        }
+        let rank = |number| Reverse((self.all[&number].queued.event.part(), number));
+        let mut ranks = Vec::from_iter(numbers.map(rank));
+        ranks.select_nth_unstable(count - 1);
+        Vec::from_iter(ranks[..count].iter().map(|Reverse((_, number))| *number))
     }
 
     fn schedule(&mut self, number: u64) {

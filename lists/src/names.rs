@@ -1,6 +1,9 @@
 //! Column names that are recognized: those for phone numbers, calling codes and instructions.
 
-use zajil_model::column::is_among;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use zajil_model::column::{is_among, key};
 
 mod calling_codes;
 mod phones;
@@ -52,5 +55,8 @@ pub(crate) fn is_instruction(name: &str) -> bool {
 
 /// Returns whether a column with this name probably has phone numbers.
 pub(crate) fn is_phone_name(name: &str) -> bool {
-    is_among(name, PHONE_NAMES)
+    // Each cell of a file's first rows is looked up, once for each possible delimiter.
+    static KEYS: LazyLock<BTreeSet<String>> =
+        LazyLock::new(|| PHONE_NAMES.iter().copied().map(key).collect());
+    KEYS.contains(&key(name))
 }

@@ -139,7 +139,7 @@ impl Words {
 }
 
 /// Returns what [`are_same`] compares.
-fn key(name: &str) -> String {
+pub fn key(name: &str) -> String {
     letters(name).collect()
 }
 

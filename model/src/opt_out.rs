@@ -72,7 +72,7 @@ pub struct StopWords {
 impl StopWords {
     /// What a reply means at least, whatever its account has chosen.
     pub const NARROWEST: Self = Self {
-        added: Phrases(Vec::new()),
+        added: Phrases::NONE,
         ambiguous_stops_all: false,
         widest_button: OptOutScope::Marketing,
         ignores_doubtful: true,
@@ -256,20 +256,33 @@ enum Meaning {
 
 /// Phrases in their [`normalized`] form.
 #[derive(Clone, Debug, Default)]
-struct Phrases(Vec<String>);
+struct Phrases {
+    all: Vec<String>,
+    without_spaces: BTreeSet<String>,
+}
 
 impl Phrases {
+    const NONE: Self = Self {
+        all: Vec::new(),
+        without_spaces: BTreeSet::new(),
+    };
+
     fn of(written: &[impl AsRef<str>]) -> Self {
+        let mut phrases = Self::NONE;
         let all = written.iter().filter_map(|word| normalized(word.as_ref()));
-        Self(all.filter(|phrase| !phrase.is_empty()).collect())
+        all.filter(|phrase| !phrase.is_empty())
+            .for_each(|phrase| phrases.add(phrase));
+        phrases
+    }
+
+    fn add(&mut self, phrase: String) {
+        self.without_spaces.insert(phrase.replace(' ', ""));
+        self.all.push(phrase);
     }
 
     /// Ignores spaces, as in "un-subscribe" or "S.T.O.P".
     fn has(&self, phrase: &str) -> bool {
-        fn joined(text: &str) -> impl Iterator<Item = u8> {
-            text.bytes().filter(|byte| *byte != b' ')
-        }
-        self.0.iter().any(|known| joined(known).eq(joined(phrase)))
+        !self.all.is_empty() && self.without_spaces.contains(&phrase.replace(' ', ""))
     }
 }
 
@@ -338,7 +351,11 @@ fn is_start(reply: &str, written: &str) -> bool {
 /// between count, because an account's own stop word may contain a polite one.
 fn without_polite_words(reply: &str) -> impl Iterator<Item = &str> {
     fn shortest<'a>(strip: impl Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
-        let rests = BUILT_IN.polite.0.iter().filter_map(|polite| strip(polite));
+        let rests = BUILT_IN
+            .polite
+            .all
+            .iter()
+            .filter_map(|polite| strip(polite));
         rests.min_by_key(|rest| rest.len())
     }
     let tails = successors(Some(reply), |&text| {

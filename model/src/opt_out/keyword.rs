@@ -132,7 +132,7 @@ impl OfferedKeywords {
             let is_offer = purposes.any(is_about_unsubscribing)
                 || fits("stop2*|stopto*", &keyword.replace(' ', ""));
             if is_offer && !self.0.has(&keyword) {
-                self.0.0.push(keyword);
+                self.0.add(keyword);
             }
         }
     }

@@ -55,7 +55,7 @@ pub(super) fn has_mistyped(keywords: &Phrases, typed: &str, long: usize) -> bool
             None => false,
         }
     };
-    keywords.0.iter().any(is_near) && !ORDINARY.has(typed)
+    keywords.all.iter().any(is_near) && !ORDINARY.has(typed)
 }
 
 /// Returns the keyword that a word in a sentence may stand for.

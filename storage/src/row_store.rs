@@ -97,6 +97,13 @@ pub trait RowStore: Send + Sync + fmt::Debug {
             .await
     }
 
+    /// Returns for each key whether its partition has rows, for partitions of which most are empty.
+    /// The sort keys must be empty. Sees the same writes as [`Self::rows_with_prefixes`].
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+        let found = self.rows_with_prefixes(partitions, 1).await?;
+        Ok(found.iter().map(|rows| !rows.is_empty()).collect())
+    }
+
     /// Like [`Self::rows_with_prefixes`], but reads all rows behind the sort key of each key. For
     /// example, with times as sort keys, it reads the recent rows of many people.
     async fn rows_behind(

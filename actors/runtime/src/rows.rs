@@ -123,9 +123,9 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
         P: Copy,
     {
         let keys = Vec::from_iter(partitions.iter().map(|one| self.partition(*one)));
-        if let Ok(found) = store.rows_with_prefixes(keys, 1).await {
-            let mut found = found.iter();
-            partitions.retain(|_| found.next().is_some_and(|rows| !rows.is_empty()));
+        if let Ok(found) = store.have_rows(keys).await {
+            let mut found = found.into_iter();
+            partitions.retain(|_| found.next() == Some(true));
         }
         partitions
     }

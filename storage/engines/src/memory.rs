@@ -218,6 +218,11 @@ impl RowStore for MemoryStore {
         self.projection
             .rows(table, partition, after, limit, Direction::of(reverse))
     }
+
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+        self.row_reads.fetch_add(1, Ordering::Relaxed);
+        self.projection.have_rows(&partitions)
+    }
 }
 
 #[boxed]

@@ -158,6 +158,11 @@ impl RowStore for EmbeddedStore {
         .await
     }
 
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+        self.run_blocking(move |projection| projection.have_rows(&partitions))
+            .await
+    }
+
     async fn rows_behind(
         &self,
         starts: Vec<RowKey>,

@@ -145,6 +145,29 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(pairs.into_iter().map(row).collect())
     }
 
+    /// Returns for each key whether its partition has rows. If the keys are ascending, one read
+    /// passes all empty partitions up to the next one with rows.
+    pub(crate) fn have_rows(&self, partitions: &[RowKey]) -> Result<Vec<bool>, StoreError> {
+        let prefix = |key: &RowKey| key::partition(key.table, &key.partition);
+        let prefixes = Vec::from_iter(partitions.iter().map(prefix));
+        let mut found = Vec::with_capacity(prefixes.len());
+        for mut rest in prefixes.chunk_by(|one, next| one < next) {
+            while let (Some(first), Some(last)) = (rest.first(), rest.last()) {
+                let mut range = KeyRange::prefix(last);
+                range.from.clone_from(first);
+                let next = self.scan(&range, Direction::Up, 1)?.pop();
+                let passed = match &next {
+                    Some((key, _)) => rest.partition_point(|prefix| prefix <= key),
+                    None => rest.len(),
+                };
+                found.resize(found.len() + passed - 1, false);
+                found.push(next.is_some_and(|(key, _)| key.starts_with(&rest[passed - 1])));
+                rest = &rest[passed..];
+            }
+        }
+        Ok(found)
+    }
+
     /// Returns the block that contains an id. A block contains messages that are stored together.
     pub(super) fn locate(&self, id: MessageId) -> Result<Option<BlockKey>, StoreError> {
         let retired = {

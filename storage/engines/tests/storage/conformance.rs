@@ -4,6 +4,7 @@ mod cancels;
 mod claims;
 mod compare;
 mod damage;
+mod empty_partitions;
 #[cfg(feature = "cql-faults")]
 mod faults;
 mod feed;

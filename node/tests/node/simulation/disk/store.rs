@@ -82,6 +82,10 @@ impl RowStore for Mount {
             .rows(table, partition, after, limit, reverse)
             .await
     }
+
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+        self.disk.store.have_rows(partitions).await
+    }
 }
 
 #[boxed]

@@ -34,6 +34,17 @@ use zajil_transport::{
 /// The operator's token of every test server.
 pub(crate) const OPERATOR: &str = "operator-token-of-a-test";
 
+/// The first user's password. To hash it for each server would take longer than most tests.
+const PASSWORD: &str = "password-of-a-test";
+const PASSWORD_HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$Epa1Wy2CoOA$GpnssTj4v2mfZZnGB/XUZA";
+
+/// Runs one case of a property test with a paused clock of its own.
+pub(crate) fn run_case(case: impl Future<Output = ()>) {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().start_paused(true).build();
+    runtime.unwrap().block_on(case);
+}
+
 /// Clock that follows tokio's time, which tests can pause.
 #[derive(Debug)]
 pub(crate) struct TestClock(pub(crate) tokio::time::Instant);
@@ -219,7 +230,8 @@ impl TestServer {
         };
         let engine = Engine::start(ports).await.unwrap();
         let directory = engine.directory();
-        let first = directory.plan_bootstrap().await.unwrap().unwrap();
+        let first = directory.plan_bootstrap_with(PASSWORD.to_owned(), PASSWORD_HASH.to_owned());
+        let first = first.await.unwrap();
         assert!(directory.apply_bootstrap(&first).await.unwrap());
         let config = ApiConfig {
             operator: Some(OperatorToken::new(OPERATOR)),

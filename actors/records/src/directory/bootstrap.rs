@@ -45,7 +45,9 @@ impl Directory {
     #[boxed]
     pub async fn plan_bootstrap(&self) -> Result<Option<Bootstrap>, DirectoryError> {
         if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
-            self.generate_bootstrap().await.map(Some)
+            let password = secret::random_text(PASSWORD_LENGTH)?;
+            let hash = self.hash_password(&password).await?;
+            self.plan_bootstrap_with(password, hash).await.map(Some)
         } else {
             Ok(None)
         }
@@ -70,7 +72,13 @@ impl Directory {
         }
     }
 
-    async fn generate_bootstrap(&self) -> Result<Bootstrap, DirectoryError> {
+    /// Like [`Self::plan_bootstrap`], for an empty store and a password that is already hashed.
+    #[boxed]
+    pub async fn plan_bootstrap_with(
+        &self,
+        password: String,
+        password_hash: String,
+    ) -> Result<Bootstrap, DirectoryError> {
         let now = self.now();
         let ids = &self.inner.ids;
         let account = Account {
@@ -90,13 +98,12 @@ impl Directory {
             max_daily_cap: None,
             deleted_at: None,
         };
-        let password = secret::random_text(PASSWORD_LENGTH)?;
         let user = User {
             id: ids.allocate().await?,
             account: account.id,
             email: EMAIL.to_owned(),
             name: "Administrator".to_owned(),
-            password_hash: self.hash_password(&password).await?,
+            password_hash,
             role: Role::Admin,
             disabled: false,
             operator: false,

@@ -9,7 +9,7 @@ use super::stored::{add, declined, reached};
 use crate::audience_checks::number;
 use crate::audiences::{batch, create};
 use crate::lists::preview;
-use crate::support::TestServer;
+use crate::support::{TestServer, run_case};
 
 const HEADER: &str = "phone,opt_in,Accepts Marketing\n";
 const ANSWERS: [&str; 7] = [
@@ -103,8 +103,6 @@ proptest! {
         purpose in prop::sample::select(&["marketing", "service"][..]),
         duplicates in prop::sample::select(&["skip", "keep"][..]),
     ) {
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let runtime = runtime.enable_all().start_paused(true).build().unwrap();
-        runtime.block_on(check(&rows, purpose, duplicates));
+        run_case(check(&rows, purpose, duplicates));
     }
 }

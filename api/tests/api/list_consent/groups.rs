@@ -8,6 +8,7 @@ use super::contacts::import;
 use super::stored::reached;
 use crate::audience_checks::{CLUB, number, with_club};
 use crate::audiences::{batch, create, filled, take};
+use crate::support::run_case;
 
 /// Each column with the cells that it can have. No two ask the same question, because a later
 /// import may lift a no to that.
@@ -105,8 +106,6 @@ proptest! {
         purpose in select(&["marketing", "service"][..]),
         only in select(&FILTERS[..]),
     ) {
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let runtime = runtime.enable_all().start_paused(true).build().unwrap();
-        runtime.block_on(check(&table, &imports, purpose, only));
+        run_case(check(&table, &imports, purpose, only));
     }
 }

@@ -23,6 +23,8 @@ pub(super) async fn add(server: &TestServer, id: BatchId, from: usize, list: &st
 /// Starts a batch, and returns the people who get it.
 pub(super) async fn reached(server: &TestServer, id: BatchId) -> Vec<u8> {
     post(server, id, "start", json!({})).await;
+    // A batch ends only once it is sealed.
+    post(server, id, "seal", json!({})).await;
     let fates = fates(server, id).await;
     fates
         .iter()
@@ -106,7 +108,8 @@ async fn late_no_also_holds_for_an_audience_and_a_report() {
 async fn no_after_the_message_has_left_warns() {
     let server = TestServer::new().await;
     let id = filled(&server, batch("Hi"), &list(&[(1, "yes")])).await;
-    assert_eq!(reached(&server, id).await, [1]);
+    post(&server, id, "start", json!({})).await;
+    assert_eq!(fates(&server, id).await, ["01 sent"]);
 
     let late = add(&server, id, 1, &list(&[(1, "no")])).await;
 

@@ -250,6 +250,12 @@ impl Engine {
         Ok(Round::Done)
     }
 
+    /// Ends the timers and background duties without finishing anything, as a crash does.
+    #[cfg(feature = "test-util")]
+    pub fn halt(&self) {
+        self.0.node.stop.cancel();
+    }
+
     /// Refuses new work, finishes what is in flight and stops all actors.
     #[boxed]
     pub async fn drain(&self, deadline: Duration) -> DrainReport {

@@ -142,6 +142,7 @@ impl World {
     /// Crashes the engine, and starts another one on the same store.
     pub(crate) async fn crash_and_restart(&mut self) {
         self.whatsapp.engine_died();
+        self.engine.halt();
         self.engine = start(&self.store, &self.clock, &self.whatsapp).await;
     }
 

@@ -31,6 +31,9 @@ use zajil_tasks::boxed;
 
 use super::{TokioClock, WhatsApp, secret_keys, simulated};
 
+/// The engine of a killed node goes on beyond the end of its lease, to show that it does no harm.
+const RUNS_AFTER_KILL: Duration = Duration::from_secs(60);
+
 pub(crate) struct Running {
     pub(crate) engine: Engine,
     pub(crate) cluster: Cluster,
@@ -198,6 +201,10 @@ impl TestCluster {
         self.whatsapp.node_died(node);
         self.network.crash(NodeId(node));
         running.task.abort();
+        tokio::task::spawn(async move {
+            tokio::time::sleep(RUNS_AFTER_KILL).await;
+            running.engine.halt();
+        });
         self.gossip.leave(NodeId(node));
         self.gossip.spread();
     }

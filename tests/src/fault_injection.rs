@@ -16,6 +16,7 @@ use tokio::process::Command;
 use zajil_node::ProcessHooks;
 use zajil_node::cli::{Cli, Command as Does};
 use zajil_node::command::serve;
+use zajil_storage_engines::Budgets;
 use zajil_storage_engines::embedded::EmbeddedConfig;
 use zajil_storage_engines::embedded::log::Failpoints;
 
@@ -91,6 +92,11 @@ impl InstrumentedNode {
             segment_bytes: self.segment_bytes,
             direct: self.direct,
             flush_step_writes: FLUSH_STEP_WRITES,
+            // With small segments, a test need not wait seconds for the next periodic flush.
+            budgets: Budgets {
+                flush_bytes: config.budgets.flush_bytes.min(self.segment_bytes as usize),
+                ..config.budgets
+            },
             failpoints: self
                 .fault
                 .clone()

@@ -5,7 +5,7 @@ use std::io::{Cursor, Write};
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet};
 use zajil_lists::{ListError, ListOptions};
 use zip::write::SimpleFileOptions;
-use zip::{ZipArchive, ZipWriter};
+use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
 use crate::support::{error, read, read_with, rows, show};
 
@@ -23,11 +23,16 @@ pub(crate) fn guests(sheet: &mut Worksheet) -> &mut Worksheet {
 }
 
 pub(crate) fn packed(parts: &[(&str, &[u8])]) -> Vec<u8> {
+    /// To set up the compression takes longer than to read a smaller part.
+    const COMPRESSED_FROM: usize = 20_000;
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, bytes) in parts {
-        archive
-            .start_file(*name, SimpleFileOptions::default())
-            .unwrap();
+        let method = match bytes.len() {
+            ..COMPRESSED_FROM => CompressionMethod::Stored,
+            _ => CompressionMethod::Deflated,
+        };
+        let options = SimpleFileOptions::default().compression_method(method);
+        archive.start_file(*name, options).unwrap();
         archive.write_all(bytes).unwrap();
     }
     archive.finish().unwrap().into_inner()

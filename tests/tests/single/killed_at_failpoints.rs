@@ -22,7 +22,7 @@ use zajil_tests::wait::seconds;
 const SIGABRT: i32 = 6;
 
 /// Size of a log segment. It is small, so that a few seconds of load fill several segments.
-const SEGMENT_BYTES: u64 = 256 << 10;
+const SEGMENT_BYTES: u64 = 128 << 10;
 
 /// Time limit until a step is reached. Filling a segment takes seconds.
 const STEP_TIMEOUT: std::time::Duration = seconds(90);
@@ -49,7 +49,7 @@ fn fault(step: &str, effect: FaultEffect, rng: &mut StdRng) -> InjectedFault {
         // These steps are rare: a start prepares two segments, and only a full segment causes
         // another one.
         Failpoints::SEGMENT_ROLL | Failpoints::SEGMENT_PREPARED => 1,
-        // There is one flush every two seconds.
+        // There are only a few flushes in a second.
         Failpoints::FLUSH | Failpoints::FLUSH_MARK | Failpoints::FLUSHED => 3,
         _ => 80,
     };

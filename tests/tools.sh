@@ -116,7 +116,7 @@ missing_packages() {
   esac
 }
 
-# Installs what a group needs from npm, PyPI, Maven and conda-forge: TARGET_FOLDER GROUP
+# Installs what a group needs from npm, PyPI and Maven: TARGET_FOLDER GROUP
 install_libraries() {
   case $2 in
     lint) install_python_packages "$1/python" mypy==2.5.0 types-PyYAML ;;
@@ -125,7 +125,6 @@ install_libraries() {
       install_python_packages "$1/pywa" --requirement tests/bots/requirements.txt
       install_fuzzer "$1"
       ;;
-    clients) provide_go "$1/tools" ;;
     cluster) [ -n "${ZAJIL_TEST_CQL:-}" ] || tests/cql/server install ;;
     web) install_npm_packages transport/web/server/baileys ;;
     console) install_npm_packages tests/console ;;

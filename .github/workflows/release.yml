@@ -22,7 +22,7 @@ jobs:
   advisories:
     uses: ./.github/workflows/advisories.yml
 
-  # The long tests that start with the previous version. A filter that matches no test fails.
+  # The long tests that upgrade a cluster. A filter that matches no test fails.
   upgrade:
     uses: ./.github/workflows/ci.yml
     with:

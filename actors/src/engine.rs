@@ -250,7 +250,7 @@ impl Engine {
         Ok(Round::Done)
     }
 
-    /// Ends the timers and background duties without finishing anything, as a crash does.
+    /// Stops the timers and background duties of an engine that a test treats as crashed.
     #[cfg(feature = "test-util")]
     pub fn halt(&self) {
         self.0.node.stop.cancel();

@@ -69,7 +69,7 @@ pub fn integration_router(state: ApiState) -> Middleware {
     Middleware::new(state.clone(), table, router.with_state(state))
 }
 
-/// They take longer than the rest of a start, and most nodes are never asked for them.
+/// Generating these takes longer than the rest of a start, and most nodes are never asked for them.
 static DOCUMENTS: LazyLock<[String; 3]> =
     LazyLock::new(|| openapi::documents(&features().routes()));
 

@@ -6,18 +6,20 @@ use rand::TryRngCore;
 use rand::rngs::OsRng;
 use zajil_model::time::Timestamp;
 
-/// Seed of a randomized test. It is printed; set `ZAJIL_SEED` to repeat a failure.
+/// Seed of a randomized test: `ZAJIL_TEST_SEED`, or else 1, or a random one in the long form.
 pub(crate) fn seed() -> u64 {
     #[expect(
         clippy::disallowed_methods,
         reason = "a test is told its seed by its environment"
     )]
-    let text = std::env::var("ZAJIL_SEED").ok();
-    let seed = match text {
+    let setting = |name: &str| std::env::var(name).ok();
+    let is_long = setting("ZAJIL_TEST_LONG").is_some_and(|value| value != "0");
+    let seed = match setting("ZAJIL_TEST_SEED") {
         Some(text) => text.parse().expect("a seed is a number"),
-        None => OsRng.try_next_u64().expect("the system has random numbers"),
+        None if is_long => OsRng.try_next_u64().expect("the system has random numbers"),
+        None => 1,
     };
-    eprintln!("ZAJIL_SEED={seed}");
+    eprintln!("ZAJIL_TEST_SEED={seed}");
     seed
 }
 

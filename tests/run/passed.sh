@@ -3,7 +3,7 @@
 #
 # A step takes part only if its caller names the files that it reads, in the variable `reads`. Its
 # other inputs are its command, the settings of the tests, and the programs in `own_program` and
-# PROGRAM. Like Cargo, this compares the size, the mode and the time of change of each file.
+# PROGRAM. This compares the size, the mode and the modification time of each file.
 
 # What a step reads from the checkout, as pathspecs of git. Rust files reach most steps only as a
 # part of their programs. Markdown files and the browser's tests are read by few steps.

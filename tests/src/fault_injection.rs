@@ -16,7 +16,6 @@ use tokio::process::Command;
 use zajil_node::ProcessHooks;
 use zajil_node::cli::{Cli, Command as Does};
 use zajil_node::command::serve;
-use zajil_storage_engines::Budgets;
 use zajil_storage_engines::embedded::EmbeddedConfig;
 use zajil_storage_engines::embedded::log::Failpoints;
 
@@ -28,6 +27,10 @@ const INSTRUCTIONS: &str = "INSTRUMENTED_NODE";
 /// Maximum number of writes in a step of a flush. It is so low that under load, each flush has
 /// several steps.
 const FLUSH_STEP_WRITES: usize = 8;
+
+/// A fault in a flush is reached after so many bytes, instead of after seconds. Other faults keep
+/// the usual budget, so that their crash leaves a long log to replay.
+const EARLY_FLUSH_BYTES: usize = 128 << 10;
 
 /// Effect of a fault.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -88,15 +91,15 @@ impl InstrumentedNode {
     }
 
     fn adjust(&self, config: EmbeddedConfig) -> EmbeddedConfig {
+        let mut budgets = config.budgets;
+        if self.fault.as_ref().is_some_and(InjectedFault::is_in_flush) {
+            budgets.flush_bytes = EARLY_FLUSH_BYTES;
+        }
         EmbeddedConfig {
             segment_bytes: self.segment_bytes,
             direct: self.direct,
             flush_step_writes: FLUSH_STEP_WRITES,
-            // With small segments, a test need not wait seconds for the next periodic flush.
-            budgets: Budgets {
-                flush_bytes: config.budgets.flush_bytes.min(self.segment_bytes as usize),
-                ..config.budgets
-            },
+            budgets,
             failpoints: self
                 .fault
                 .clone()
@@ -107,6 +110,15 @@ impl InstrumentedNode {
 }
 
 impl InjectedFault {
+    fn is_in_flush(&self) -> bool {
+        [
+            Failpoints::FLUSH,
+            Failpoints::FLUSH_MARK,
+            Failpoints::FLUSHED,
+        ]
+        .contains(&&*self.step)
+    }
+
     fn failpoints(self) -> Failpoints {
         let hits = AtomicU32::new(0);
         Failpoints::new(move |step| {

@@ -34,7 +34,7 @@ use zajil_transport::{
 /// The operator's token of every test server.
 pub(crate) const OPERATOR: &str = "operator-token-of-a-test";
 
-/// The first user's password. To hash it for each server would take longer than most tests.
+/// The first user's password. Hashing it for each server would take longer than most tests.
 const PASSWORD: &str = "password-of-a-test";
 const PASSWORD_HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$Epa1Wy2CoOA$GpnssTj4v2mfZZnGB/XUZA";
 

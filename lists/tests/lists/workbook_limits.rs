@@ -238,7 +238,8 @@ fn parser_keeps_no_long_comment_or_deep_nesting() {
 #[test]
 fn declared_size_of_a_part_is_limited_and_enforced() {
     let declaring = |size: u32| {
-        let mut bytes = repeating_ods("x", 1, 1);
+        // Large enough to be compressed.
+        let mut bytes = repeating_ods(&"x".repeat(30_000), 1, 1);
         let entry = bytes
             .windows(4)
             .rposition(|it| it == b"PK\x01\x02")

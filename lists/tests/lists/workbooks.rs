@@ -23,7 +23,7 @@ pub(crate) fn guests(sheet: &mut Worksheet) -> &mut Worksheet {
 }
 
 pub(crate) fn packed(parts: &[(&str, &[u8])]) -> Vec<u8> {
-    /// To set up the compression takes longer than to read a smaller part.
+    /// Setting up the compression takes longer than reading a smaller part.
     const COMPRESSED_FROM: usize = 20_000;
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, bytes) in parts {

@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use zajil_tests::program;
 
-/// The quick build of version 0.7 on x86-64.
+/// The quick build of version 0.7 on x86-64, in round numbers.
 #[cfg(not(feature = "full"))]
 const ACCEPTED: Size = Size {
     functions: 414_000,

@@ -47,10 +47,21 @@ impl Directory {
         if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
             let password = secret::random_text(PASSWORD_LENGTH)?;
             let hash = self.hash_password(&password).await?;
-            self.plan_bootstrap_with(password, hash).await.map(Some)
+            self.generate_bootstrap(password, hash).await.map(Some)
         } else {
             Ok(None)
         }
+    }
+
+    /// Like [`Self::plan_bootstrap`], for an empty store and a password that is already hashed.
+    #[cfg(feature = "test-util")]
+    #[boxed]
+    pub async fn plan_bootstrap_with(
+        &self,
+        password: String,
+        hash: String,
+    ) -> Result<Bootstrap, DirectoryError> {
+        self.generate_bootstrap(password, hash).await
     }
 
     /// Stores the planned rows, completely or not at all. Returns `false` if another node was
@@ -72,9 +83,7 @@ impl Directory {
         }
     }
 
-    /// Like [`Self::plan_bootstrap`], for an empty store and a password that is already hashed.
-    #[boxed]
-    pub async fn plan_bootstrap_with(
+    async fn generate_bootstrap(
         &self,
         password: String,
         password_hash: String,

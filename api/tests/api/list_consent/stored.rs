@@ -105,6 +105,19 @@ async fn late_no_also_holds_for_an_audience_and_a_report() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_holds_while_the_list_is_still_open() {
+    let server = TestServer::new().await;
+    let id = filled(&server, batch("Hi"), &list(&[(1, "yes"), (2, "yes")])).await;
+    add(&server, id, 2, &list(&[(1, "no")])).await;
+
+    post(&server, id, "start", json!({})).await;
+
+    let mut sent = fates(&server, id).await;
+    sent.retain(|fate| fate.ends_with(" sent"));
+    assert_eq!(sent, ["02 sent"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_after_the_message_has_left_warns() {
     let server = TestServer::new().await;
     let id = filled(&server, batch("Hi"), &list(&[(1, "yes")])).await;

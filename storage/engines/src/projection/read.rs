@@ -146,7 +146,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns for each key whether its partition has rows. If the keys are ascending, one read
-    /// passes all empty partitions up to the next one with rows.
+    /// skips all empty partitions up to the next one with rows.
     pub(crate) fn have_rows(&self, partitions: &[RowKey]) -> Result<Vec<bool>, StoreError> {
         let prefix = |key: &RowKey| key::partition(key.table, &key.partition);
         let prefixes = Vec::from_iter(partitions.iter().map(prefix));

@@ -142,7 +142,7 @@ group_kubernetes() {
     python3 -B tests/kubernetes/scenarios.py -k "${filter[0]:-test}"
 }
 
-# The FILTER is a list of faults. The bed needs the whole machine, so CI does not run it.
+# The FILTER is a list of faults. The bed needs the whole machine, so it runs only at night.
 group_bed() {
   provide_tools bed cluster
   [ ${#filter[@]} -gt 0 ] || step "tests of the report" python3 -B tests/bed/test_report.py

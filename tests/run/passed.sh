@@ -14,7 +14,9 @@ DATA_OF_RUST_TESTS="$DATA_AND_SCRIPTS :!tests/console"
 # Prints what a test program reads from the checkout: FOLDER/NAME
 files_read_by() {
   case $1 in
-    model/unit | node/node | tests/interop | tests/repository/repository) echo "$ALL_FILES" ;;
+    console/unit | model/unit | node/node | tests/interop | tests/repository/repository)
+      echo "$ALL_FILES"
+      ;;
     *) echo "$DATA_OF_RUST_TESTS" ;;
   esac
 }
@@ -30,8 +32,9 @@ program_started_by() {
 
 # Prints the file that holds the result of a step with its present inputs, or nothing if the inputs
 # are not known: NAME COMMAND [ARGUMENT ...]
+# The files of one test program, or else of one step, differ only after their last hyphen.
 result_file() {
-  local pathspecs hash
+  local pathspecs hash owner=${own_program:-$1}
   [ -n "${reads:-}" ] && git ls-files --error-unmatch test &>/dev/null || return 0
   read -ra pathspecs <<<"$reads"
   hash=$({
@@ -43,5 +46,6 @@ result_file() {
       git ls-files -z --cached --others --exclude-standard -- "${pathspecs[@]}"
     } | sort -z | xargs -0 stat --dereference --format='%n %a %s %.9Y' 2>&1 || true
   } | sha256sum)
-  echo "$target/test-runs/passed-${hash%% *}"
+  owner=${owner#"$target"/}
+  echo "$target/test-runs/passed-${owner//[^a-zA-Z0-9]/_}-${hash%% *}"
 }

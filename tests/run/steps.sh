@@ -42,6 +42,8 @@ step() {
   read -r elapsed user system <"$log.time"
   result=$(describe_result "$step_status" "$log")
   [ "$step_status" -eq 0 ] || [ -z "${ZAJIL_TEST_SIDE_BY_SIDE:-}" ] || cat "$log"
+  # A pass with another filter or seed may have been luck.
+  [[ $step_status -eq 0 || -z $kept ]] || rm -f "${kept%-*}"-*
   # An input may have changed while the step ran.
   if [[ -n $kept && $result == ok* && $kept == "$(result_file "$name" "$@")" ]]; then
     echo "$result" >"$kept"
@@ -73,12 +75,14 @@ report() {
     match($4, /[0-9]+ passed/) { passed += substr($4, RSTART, RLENGTH) }
     match($4, /[0-9]+ failed/) { failed += substr($4, RSTART, RLENGTH) }
     match($4, /[0-9]+ ignored/) { ignored += substr($4, RSTART, RLENGTH) }
+    $4 ~ /^skipped/ { skipped++ }
     END {
       printf "%-52s %7d %7d  %d passed, %d failed, %d ignored\n",
         "total", '"$SECONDS"', cpu, passed, failed, ignored
+      if (skipped) printf "Steps that were skipped, and count with their earlier result: %d\n", skipped
     }' "$ZAJIL_TEST_RUN/steps"
   if [ "$status" -eq 130 ]; then
-    printf '\n%s was INTERRUPTED, so it proves nothing. Its output is in %s\n' "$1" "$ZAJIL_TEST_RUN"
+    printf '\n%s was INTERRUPTED, and the table lacks the unfinished steps. The output is in %s\n' "$1" "$ZAJIL_TEST_RUN"
     exit 1
   fi
   if [ "$status" -ne 0 ] || cut -f 4 "$ZAJIL_TEST_RUN/steps" | grep -q '^FAILED'; then

@@ -122,15 +122,17 @@ fn growing_set_never_needs_over_32_bytes_an_address() {
     } else {
         4_000
     };
-    // Loads the code, which counts as memory too.
+    // Builds what all sets share.
     let mut other = Suppressions::new();
     (0..500).for_each(|n| add_person(&mut other, n));
-    let (mut set, before) = (Suppressions::new(), bytes_of("VmRSS:"));
+    let (mut set, before) = (Suppressions::new(), bytes_of("RssAnon:"));
     for people in 1..=10 * step {
         add_person(&mut set, people);
         // The kernel counts in steps, which a small set would not outweigh.
         if people % step == 0 && people >= 32_000 {
-            let each = bytes_of("VmHWM:").saturating_sub(before) as f64 / set.len() as f64;
+            // The peak includes the program's code, which the kernel loads in pieces of any size.
+            let peak = bytes_of("VmHWM:") - bytes_of("RssFile:");
+            let each = peak.saturating_sub(before) as f64 / set.len() as f64;
             println!("{} addresses: {each:.1} bytes each at the peak", set.len());
             assert!(each <= 32.0);
         }

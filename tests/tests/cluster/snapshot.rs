@@ -152,6 +152,9 @@ async fn missing_bodies_are_written_off_only_in_a_restore() -> Result<()> {
 #[ignore = "long form: it restores twelve times"]
 async fn each_table_may_be_the_oldest_or_the_newest() -> Result<()> {
     let mut snapshots = Snapshots::take("each table").await?;
+    // A snapshot has reserved the ids of the next minute. Until they have passed, every restore
+    // would issue the same ones, and WhatsApp would take the new messages for repetitions.
+    tokio::time::sleep(seconds(70)).await;
     for table in TABLES {
         let others = Vec::from_iter(TABLES.into_iter().filter(|other| *other != table));
         snapshots.restore(&[table]).await?;

@@ -116,6 +116,28 @@ impl ChannelTemplates {
         }
     }
 
+    /// Like [`Self::find`], for a single message: the result may be five seconds old. Returns
+    /// `None` unless a template can be sent. Call `find` before refusing the message.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    #[boxed]
+    pub async fn find_cached(
+        &self,
+        instance: &Arc<Instance>,
+        name: &str,
+        language: Option<&str>,
+    ) -> Result<Option<Arc<[ChannelTemplate]>>, ChannelError> {
+        let found = self
+            .directory
+            .sendable_templates(instance.id, name, language);
+        let found = found.await.map_err(EngineError::from)?;
+        if found.is_some() {
+            self.read_in_background(instance, ReadCause::Age);
+        }
+        Ok(found)
+    }
+
     /// Returns all templates, after a read if they may be old. A linked phone has none.
     ///
     /// # Errors

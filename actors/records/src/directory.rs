@@ -8,6 +8,7 @@ use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::ids::IdGenerator;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::rows::{TypedRow, UpdateError};
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::{AccountId, InstanceId, Shard, TemplateId};
 use zajil_model::opt_out::button::DeclaredButton;
 use zajil_model::opt_out::keyword::OfferedKeywords;
@@ -129,6 +130,7 @@ struct DirectoryInner {
     keywords: ReadCache<InstanceId, Arc<OfferedKeywords>>,
     probable_buttons: ReadCache<InstanceId, Arc<[DeclaredButton]>>,
     template_facts: ReadCache<channel_templates::FactsKey, Option<TemplateFacts>>,
+    sendable_templates: ReadCache<channel_templates::SendableKey, Arc<[ChannelTemplate]>>,
 }
 
 impl Directory {
@@ -179,6 +181,12 @@ impl Directory {
                 &clock,
                 &tracker,
             ),
+            sendable_templates: ReadCache::new(
+                channel_templates::SENDABLE_CACHE_CAPACITY,
+                Lifetime::SETTINGS,
+                &clock,
+                &tracker,
+            ),
             defaults: ReadCache::new(
                 accounts::DEFAULTS_CACHE_CAPACITY,
                 Lifetime::SETTINGS,
@@ -215,6 +223,7 @@ impl Directory {
         self.inner.instances.accounts.clear();
         self.inner.defaults.clear();
         self.inner.template_facts.clear();
+        self.inner.sendable_templates.clear();
         self.inner.keys.forget_all();
         self.inner.opt_out_rules.clear();
         self.inner.apps.on_instance_changed();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use zajil_contract::validate::ValidationReport;
+use zajil_contract::validate::{FieldPath, ValidationReport};
 use zajil_model::channel_template::{
     ChannelTemplate, TemplateSlots, TemplateStatus, default_language, unknown_template,
 };
@@ -12,9 +12,41 @@ use zajil_model::problem::{self, Problem};
 use crate::error::Answer;
 use crate::state::ApiState;
 
+/// Compares a message with its template, reports what is wrong, and returns what it has found.
+pub(crate) type MessageCheck<'a, T> =
+    &'a (dyn Fn(&ChannelTemplate, TemplateSlots, &mut ValidationReport) -> T + Sync);
+
+/// Like [`find`], for a single message, which usually needs no read. If the message does not fit
+/// the cached template, that may just have changed, so the stored one decides.
+pub(crate) async fn find_for_message<T>(
+    api: &ApiState,
+    instance: &Arc<Instance>,
+    named: (&str, Option<&str>),
+    path_prefix: &str,
+    report: &mut ValidationReport,
+    check: MessageCheck<'_, T>,
+) -> Answer<Option<(ChannelTemplate, T)>> {
+    let cached = api
+        .channel_templates()
+        .find_cached(instance, named.0, named.1);
+    let mut of_cached = ValidationReport::default();
+    if let Some((template, slots)) = cached.await?.and_then(|all| choose(&all, &mut of_cached)) {
+        let checked = check(&template, slots, &mut of_cached);
+        if of_cached.is_clean() && of_cached.take_ignored().is_empty() {
+            report.merge(FieldPath::Root, of_cached);
+            return Ok(Some((template, checked)));
+        }
+    }
+    let found = Box::pin(find(api, instance, named, path_prefix, report)).await?;
+    Ok(found.map(|(template, slots)| {
+        let checked = check(&template, slots, report);
+        (template, checked)
+    }))
+}
+
 /// Finds a template that can be sent, with its variables, or reports an error. In errors, field
 /// names begin with `path_prefix`, such as `channel_template.`.
-pub(crate) async fn find(
+pub(super) async fn find(
     api: &ApiState,
     instance: &Arc<Instance>,
     (name, language): (&str, Option<&str>),
@@ -25,16 +57,8 @@ pub(crate) async fn find(
         .channel_templates()
         .find(instance, name, language)
         .await?;
-    if let Some(chosen) = default_language(&templates).cloned() {
-        templates.retain(|other| other.status.takes_messages());
-        if templates.len() > 1 {
-            report.add_warning(problem::language_assumed(
-                &chosen.language,
-                languages(&templates),
-            ));
-        }
-        let slots = TemplateSlots::of(&chosen);
-        return Ok(Some((chosen, slots)));
+    if let Some(chosen) = choose(&templates, report) {
+        return Ok(Some(chosen));
     }
     if let Some(usual) = templates.iter().find(|one| one.details.is_usual_language) {
         let error = problem::usual_language_not_approved(usual.status.label(), &usual.language);
@@ -97,9 +121,23 @@ pub(super) fn unknown_language(all: &[ChannelTemplate]) -> Problem {
     problem::language_not_in_template(languages(all))
 }
 
-fn languages(templates: &[ChannelTemplate]) -> String {
+/// Returns the translation that a message gets, and warns if others could be sent, too.
+fn choose(
+    templates: &[ChannelTemplate],
+    report: &mut ValidationReport,
+) -> Option<(ChannelTemplate, TemplateSlots)> {
+    let chosen = default_language(templates)?;
+    let sendable = || templates.iter().filter(|one| one.status.takes_messages());
+    if sendable().count() > 1 {
+        let all = languages(sendable());
+        report.add_warning(problem::language_assumed(&chosen.language, all));
+    }
+    Some((chosen.clone(), TemplateSlots::of(chosen)))
+}
+
+fn languages<'t>(templates: impl IntoIterator<Item = &'t ChannelTemplate>) -> String {
     let all: Vec<&str> = templates
-        .iter()
+        .into_iter()
         .map(|template| &*template.language)
         .collect();
     all.join(", ")

@@ -9,7 +9,7 @@ use zajil_contract::graph::decode_content;
 use zajil_contract::json::JsonValue;
 use zajil_contract::sends::{SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
-use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, Purpose, RawContent, RawMessage, TemplateMessage};
 use zajil_model::problem;
@@ -18,7 +18,7 @@ use super::request::template_purpose;
 use super::typed::TypedSend;
 use super::{DraftBody, show_sent};
 use crate::call::{Call, Reply};
-use crate::channel_templates::lookup::find;
+use crate::channel_templates::lookup::find_for_message;
 use crate::error::{Answer, ApiError};
 use crate::media::choice::FileChoice;
 use crate::outgoing::channel_rules::channel_of;
@@ -201,16 +201,17 @@ async fn check_template(
 ) -> Answer<ChannelTemplate> {
     let mut report = ValidationReport::default();
     let named = (&*message.name, Some(&*message.language));
-    let found = find(api, instance, named, "template.", &mut report).await?;
-    let (template, slots) = found.ok_or_else(|| ApiError::Invalid(report.problems()))?;
-    let missing = slots.missing_parts(message.components.as_deref().unwrap_or("[]"));
-    if !missing.is_empty() {
-        return Err(ApiError::field(
-            "template.components",
-            problem::template_parts_missing(missing.join(", ")),
-        ));
+    let check = |_: &_, slots: TemplateSlots, report: &mut ValidationReport| {
+        let missing = slots.missing_parts(message.components.as_deref().unwrap_or("[]"));
+        if !missing.is_empty() {
+            let error = problem::template_parts_missing(missing.join(", "));
+            report.add_error("template.components", error);
+        }
+    };
+    match find_for_message(api, instance, named, "template.", &mut report, &check).await? {
+        Some((template, ())) if report.is_clean() => Ok(template),
+        _ => Err(ApiError::Invalid(report.problems())),
     }
-    Ok(template)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use zajil_model::problem;
 use super::request::template_purpose;
 use super::typed::TypedSend;
 use crate::call::{Call, Reply};
-use crate::channel_templates::lookup::find;
+use crate::channel_templates::lookup::find_for_message;
 use crate::error::Answer;
 use crate::media::choice::FileChoice;
 use crate::media::component_files::refuse_stored_files;
@@ -24,15 +24,13 @@ pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<Sen
     let found = match &instance {
         Some(instance) if !body.name.is_empty() => {
             let named = (body.name.as_str(), body.language.as_deref());
-            find(call, instance, named, "", report).await?
+            let check = |template: &_, slots, report: &mut _| fill(template, slots, &body, report);
+            find_for_message(call, instance, named, "", report, &check).await?
         }
         _ => None,
     };
-    let (template, slots) = found.unzip();
-    let (components, file) = match template.as_ref().zip(slots) {
-        Some((template, slots)) => fill(template, slots, &body, report),
-        None => (None, None),
-    };
+    let (template, filled) = found.unzip();
+    let (components, file) = filled.unwrap_or_default();
     if let Some(given) = &body.components {
         refuse_stored_files(call, call.account, given, "", report).await?;
     }

@@ -15,6 +15,7 @@ mod auto_retry;
 mod batch_replacements;
 mod batch_rules;
 mod batches;
+mod cached_templates;
 mod calls;
 mod campaign_names;
 mod campaign_results;

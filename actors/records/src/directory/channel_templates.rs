@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
-use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
+use zajil_model::channel_template::{
+    ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges, default_language,
+};
 use zajil_model::channel_warning::Rejection;
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::instance::Instance;
@@ -64,6 +66,13 @@ pub(super) const FACTS_CACHE_CAPACITY: usize = 40_000;
 /// lifetime only covers a late write of the former owner.
 pub(super) const FACTS_LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(600));
 
+/// Number of templates that are cached for single messages: two for each of 5,000 numbers, in each
+/// of the two generations of the cache. Each takes a few kilobytes.
+pub(super) const SENDABLE_CACHE_CAPACITY: usize = 20_000;
+
+/// An instance, and the name and language by which a message asks for a template.
+pub(super) type SendableKey = (InstanceId, Box<str>, Option<Box<str>>);
+
 /// An instance, the epoch in which this node owns it, and the name and language of a template.
 pub(crate) type FactsKey = (InstanceId, Epoch, Box<str>, Box<str>);
 
@@ -98,6 +107,27 @@ impl Directory {
                     .collect())
             }
         }
+    }
+
+    /// Returns the translations among which a message with this name and language chooses, as they
+    /// were [up to five seconds ago](Lifetime::SETTINGS). Returns `None` if it would get none now.
+    #[boxed]
+    pub async fn sendable_templates(
+        &self,
+        instance: InstanceId,
+        name: &str,
+        language: Option<&str>,
+    ) -> Result<Option<Arc<[ChannelTemplate]>>, StoreError> {
+        let key = (instance, Box::from(name), language.map(Box::from));
+        let read = || {
+            let (directory, (_, name, language)) = (self.clone(), key.clone());
+            async move {
+                let mut found = directory.channel_templates(instance, Some(&name)).await?;
+                found.retain(|one| language.as_ref().is_none_or(|asked| one.language == *asked));
+                Ok(default_language(&found).is_some().then(|| found.into()))
+            }
+        };
+        self.inner.sendable_templates.find(&key, read).await
     }
 
     #[boxed]
@@ -160,6 +190,8 @@ impl Directory {
             self.inner.probable_buttons.forget(&instance);
             let facts = &self.inner.template_facts;
             facts.forget_where(|key| key.0 == instance);
+            let sendable = &self.inner.sendable_templates;
+            sendable.forget_where(|key| key.0 == instance);
             written?;
         }
         Ok(())

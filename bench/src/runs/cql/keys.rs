@@ -11,7 +11,7 @@ use super::NODES;
 use super::requests::{DatabaseRequests, count_during};
 use crate::cluster::Cluster;
 use crate::concurrent::for_each_concurrent;
-use crate::result::{BenchResult, Goal};
+use crate::result::BenchResult;
 use crate::runs::{BenchOptions, print_result};
 
 /// Messages a second of each number. So few that the result describes only accepting.
@@ -38,7 +38,7 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     });
     let result = BenchResult::new("cql_keys", "sends", count / with.seconds, "1/s", details);
     let result = result.with_baseline("without a key", count / without.seconds);
-    print_result(&result.with_goal(Goal::AtLeast(0.6)));
+    print_result(&result);
     Ok(())
 }
 

@@ -51,6 +51,7 @@ mod dispatch;
 mod doubted_secrets;
 mod doubtful;
 mod erased;
+pub(crate) mod forward;
 mod group;
 mod held;
 mod intake;
@@ -120,6 +121,7 @@ pub struct Callbacks {
     warned: Arc<Cache<Option<AppKey>, Mono>>,
     confirmed: Arc<Confirmed>,
     intakes: Arc<Intakes>,
+    forwards: Arc<forward::Forwards>,
     large_posts: Arc<LargePosts>,
     held: Arc<held::HeldReplies>,
     known_inbound: Arc<KnownInbound>,
@@ -161,6 +163,7 @@ impl Callbacks {
             warned: Arc::new(Cache::new(CACHED_ARRIVALS)),
             confirmed: Arc::default(),
             intakes: Arc::default(),
+            forwards: Arc::default(),
             held: Arc::default(),
             known_inbound: Arc::default(),
             periods: Arc::default(),
@@ -213,28 +216,36 @@ impl Callbacks {
     /// # Errors
     /// The post is refused, or some of its events are not stored yet.
     pub async fn process(&self, app: AppKey, post: impl SignedBody) -> Result<(), Problem> {
-        let (mut changes, mut pending) = (Changes::Unread, None);
+        let (mut changes, mut added, mut forward) = (Changes::Unread, None, None);
         if let Some(plain) = self.read_plain(&app, &post) {
-            changes = self.relay_plain(&plain).await?;
+            if self.node.ownership.owns(plain.instance.1.shard()) {
+                changes = self.relay_plain(&plain).await?;
+            } else {
+                forward = Box::pin(self.prepare_forward(&plain)).await;
+            }
             if changes == Changes::Settled {
-                pending = self.add_plain(&plain).await;
+                let (status, addresses) = (plain.parsed.status, &plain.parsed.addresses);
+                added = self.add_plain(plain.instance, status, addresses).await;
             }
         }
-        let Some((pending, user_id)) = pending else {
-            // Boxed, so that the future of a plain status stays small.
-            return Box::pin(self.process_any(app, post, changes)).await;
-        };
-        let instance = pending.instance();
-        let storing = self.instances.watch_callback(instance);
-        let is_stored = self.instances.await_statuses(pending).await;
-        storing.end(is_stored);
-        if is_stored && user_id.is_none_or(|new| new.finish(self.instances.recent_links())) {
-            Ok(())
-        } else if !is_stored && self.node.ownership.owns(instance.shard()) {
-            Err(problem::events_not_stored())
-        } else {
-            // The general path carries a new opt-out, and follows the shard to its next owner.
-            Box::pin(self.process_any(app, post, changes)).await
+        // The other paths are boxed, so that the future of a plain status stays small.
+        if let Some(forward) = forward {
+            return Box::pin(self.forward(*forward, app, post)).await;
+        }
+        if let Some(added) = added
+            && self.await_plain(added).await?
+        {
+            self.record_for_proof(&app, &post);
+            return Ok(());
+        }
+        Box::pin(self.process_any(app, post, changes)).await
+    }
+
+    /// Shows a verified post to a proof of the channel that may be running.
+    fn record_for_proof(&self, app: &AppKey, post: &impl SignedBody) {
+        let factory = self.directory.channels().get(app.kind);
+        if let Some(prover) = factory.and_then(|factory| factory.prover()) {
+            prover.record_callback(post.signature(), post.body());
         }
     }
 
@@ -269,7 +280,7 @@ impl Callbacks {
         verified: Verified,
         changes: Changes,
     ) -> Result<(), Problem> {
-        let (factory, callback) = self.channel(app.kind).ok_or(problem::not_found())?;
+        let (_, callback) = self.channel(app.kind).ok_or(problem::not_found())?;
         let post = Post::new(&app, &signed, arrived);
         let notices = callback.read(post.body);
         // Also for a malformed body, because this refuses a secret that was replaced.
@@ -277,9 +288,7 @@ impl Callbacks {
         // Before any read, because the database may be down.
         let standby = self.stand_by_post(&post, &verified, readable);
         let mut dispatched = self.dispatch(&post, verified.clone(), readable).await?;
-        if let Some(prover) = factory.prover() {
-            prover.record_callback(post.signature, post.body);
-        }
+        self.record_for_proof(&app, &signed);
         notices.map_err(problem::callback_malformed)?;
         if dispatched.unknown > 0 {
             self.node

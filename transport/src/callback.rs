@@ -7,6 +7,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::TransportSettings;
@@ -14,7 +15,7 @@ use zajil_model::results::{Charge, Money};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
-use crate::{Change, Secrets, TransportEvent};
+use crate::{Change, Secrets, SentTo, TransportEvent};
 
 /// Identifies the instance that an event of a callback is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +58,7 @@ pub struct PlainPost<'a> {
 
 /// Says that a message of Zajil was sent, delivered or read. A failure is never plain, because it can
 /// restrict the number or be an opt-out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlainStatus {
     pub wa_id: WaId,
     pub kind: StatusKind,
@@ -68,11 +69,71 @@ pub struct PlainStatus {
     pub cost: Option<Money>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StatusKind {
     Sent,
     Delivered,
     Read,
+}
+
+/// What the owner of an instance needs of a [`PlainPost`] that another node has received.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlainReport {
+    pub status: PlainStatus,
+    pub addresses: [Option<Address>; 3],
+    /// The channel's id of the message, and the stated time. Only the status `sent` has them,
+    /// because it takes the place of a response that was lost.
+    pub named: Option<(Box<str>, Timestamp)>,
+}
+
+impl PlainPost<'_> {
+    pub fn to_report(&self) -> PlainReport {
+        let is_named = self.status.kind == StatusKind::Sent && !self.channel_id.is_empty();
+        PlainReport {
+            status: self.status,
+            addresses: self.addresses.clone(),
+            named: is_named.then(|| (Box::from(&*self.channel_id), self.stated_at)),
+        }
+    }
+}
+
+impl PlainReport {
+    /// Returns the events that [`Callback::read`] finds in the same request.
+    pub fn into_events(self) -> Vec<TransportEvent> {
+        let PlainStatus {
+            wa_id, at, cost, ..
+        } = self.status;
+        let addresses = Vec::from_iter(self.addresses.into_iter().flatten());
+        let (status, sent_to) = match self.status.kind {
+            StatusKind::Sent => (TransportEvent::Acked { wa_id, at }, SentTo::ToRead),
+            StatusKind::Delivered => (TransportEvent::Received { wa_id, at }, SentTo::Unknown),
+            StatusKind::Read => (TransportEvent::Read { wa_id, at }, SentTo::Unknown),
+        };
+        let mut events = Vec::new();
+        if !addresses.is_empty() {
+            events.push(TransportEvent::Identified {
+                wa_id,
+                addresses,
+                sent_to,
+            });
+        }
+        events.push(status);
+        if let Some(charge) = self.status.charge {
+            events.push(TransportEvent::Billed {
+                wa_id,
+                charge,
+                cost,
+            });
+        }
+        if let Some((channel_id, at)) = self.named {
+            events.push(TransportEvent::Named {
+                wa_id,
+                channel_id,
+                at,
+            });
+        }
+        events
+    }
 }
 
 /// Verifies and parses the callback requests of a channel.

@@ -43,7 +43,9 @@ pub mod sink;
 pub mod templates;
 pub mod wamid;
 
-pub use callback::{Callback, CallbackRoute, Notice, PlainPost, PlainStatus, StatusKind, Verifier};
+pub use callback::{
+    Callback, CallbackRoute, Notice, PlainPost, PlainReport, PlainStatus, StatusKind, Verifier,
+};
 pub use events::{Change, ChangeSubject, Quality, SentTo, SessionEvent, TransportEvent};
 pub use fields::{Field, FieldFault, Unfit};
 pub use management::{Check, Discovery, FoundNumber, Management, ManagementError};

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use zajil_cluster::{Member, OwnershipStore as _, OwnershipStoreError};
 use zajil_model::lease::{Incarnation, NodeId, NodeState};
 use zajil_model::time::{Clock, Timestamp};
@@ -64,6 +65,10 @@ impl UpgradeCheck {
             awaited: ReadCache::new(1, Lifetime::SETTINGS, clock, tasks),
         }
     }
+
+    fn has_passed(&self) -> bool {
+        matches!(self.awaited.peek(&()), Some(Ok(nodes)) if nodes.is_empty())
+    }
 }
 
 impl NodeContext {
@@ -74,18 +79,25 @@ impl NodeContext {
         awaited.is_ok_and(|nodes| nodes.is_empty())
     }
 
+    /// Like [`is_upgraded`](Self::is_upgraded), for a caller that cannot wait. Returns `false`
+    /// while the check is still running.
+    pub fn is_known_upgraded(self: &Arc<Self>) -> bool {
+        self.ownership.is_alone()
+            || self.upgrade.has_passed()
+            || self.is_upgraded().now_or_never() == Some(true)
+    }
+
     /// Returns the nodes that keep [`is_upgraded`](Self::is_upgraded) from being `true`.
     #[boxed]
     pub async fn upgrade_awaits(self: &Arc<Self>) -> Result<Vec<AwaitedNode>, StoreError> {
-        let cache = &self.upgrade.awaited;
-        if matches!(cache.peek(&()), Some(Ok(nodes)) if nodes.is_empty()) {
+        if self.upgrade.has_passed() {
             return Ok(Vec::new());
         }
         let check = || {
             let node = Arc::clone(self);
             async move { Ok(check(&node).await) }
         };
-        cache.get(&(), check).await?
+        self.upgrade.awaited.get(&(), check).await?
     }
 }
 

@@ -1,12 +1,14 @@
 //! The short path for a post that has one plain status: verify it, parse it into a small record,
-//! and add that record to the open group of statuses.
+//! and add that record to the open group of statuses. If another node owns the instance, the record
+//! is [forwarded](super::forward).
 //!
 //! This path sends no message to an actor, and reads only for a webhook in Meta's format. If anything
 //! about a post would need more, it leaves the post to the general path.
 
 use tokio::time::timeout;
+use zajil_model::address::Address;
 use zajil_model::problem::{self, Problem};
-use zajil_transport::PlainPost;
+use zajil_transport::{Change, PlainPost, PlainStatus};
 
 use super::dispatch::{InstanceKey, Post, Verified};
 use super::{AppKey, Callbacks, STORE_TIMEOUT, SignedBody};
@@ -23,14 +25,17 @@ pub(super) enum Changes {
     Settled,
 }
 
-/// A verified post with one plain status for an instance of this node.
+/// A verified post with one plain status for one instance.
 pub(super) struct Plain<'a> {
     post: Post<'a>,
-    parsed: PlainPost<'a>,
-    instance: InstanceKey,
+    pub(super) parsed: PlainPost<'a>,
+    pub(super) instance: InstanceKey,
     /// Whether the instance has left the number of the post.
     is_former: bool,
 }
+
+/// A status that has joined its group, and the links of its new user id.
+pub(super) type AddedStatus = (PendingStatuses, Option<NewUserId>);
 
 impl Callbacks {
     /// Returns `None` if the post needs the general path.
@@ -47,42 +52,44 @@ impl Callbacks {
         let verified = Verified::of(self.directory.fresh_app(app)?, &post)?;
         let parsed = callback.read_plain(post.body)?;
         let route = verified.only_route(&parsed.number)?;
-        self.node
-            .ownership
-            .owns(route.instance.shard())
-            .then_some(Plain {
-                post,
-                parsed,
-                instance: (route.account, route.instance),
-                is_former: route.former.is_some(),
-            })
+        Some(Plain {
+            post,
+            parsed,
+            instance: (route.account, route.instance),
+            is_former: route.former.is_some(),
+        })
+    }
+
+    /// Returns the body of a plain status for webhooks in Meta's format, or `None` if only the
+    /// general path can find it.
+    pub(super) fn plain_change(&self, plain: &Plain<'_>) -> Option<Change> {
+        let channel = self.channel(plain.post.app.kind);
+        let (_, callback) = channel.filter(|_| !plain.is_former)?;
+        callback.plain_change(plain.post.body, &plain.parsed)
     }
 
     /// Stores the body of a plain status if a webhook in Meta's format wants it.
     pub(super) async fn relay_plain(&self, plain: &Plain<'_>) -> Result<Changes, Problem> {
-        let (account, instance) = plain.instance;
-        if self.webhooks.relays_nothing(account) {
+        if self.webhooks.relays_nothing(plain.instance.0) {
             return Ok(Changes::Settled);
         }
-        let channel = self
-            .channel(plain.post.app.kind)
-            .filter(|_| !plain.is_former);
-        let change =
-            channel.and_then(|(_, callback)| callback.plain_change(plain.post.body, &plain.parsed));
-        let Some(change) = change else {
-            return Ok(Changes::Unread);
-        };
-        // Boxed, so that the future of other accounts' statuses stays small.
-        match Box::pin(timeout(
-            STORE_TIMEOUT,
-            self.keep_plain_change(plain.instance, change),
-        ))
-        .await
-        {
+        match self.plain_change(plain) {
+            // Boxed, so that the future of other accounts' statuses stays small.
+            Some(change) => Box::pin(self.relay_change(plain.instance, change)).await,
+            None => Ok(Changes::Unread),
+        }
+    }
+
+    pub(super) async fn relay_change(
+        &self,
+        instance: InstanceKey,
+        change: Change,
+    ) -> Result<Changes, Problem> {
+        match timeout(STORE_TIMEOUT, self.keep_plain_change(instance, change)).await {
             Ok(Ok(true)) => Ok(Changes::Settled),
             Ok(Ok(false)) => Ok(Changes::Unread),
             _ => {
-                self.instances.watch_callback(instance).end(false);
+                self.instances.watch_callback(instance.1).end(false);
                 Err(problem::events_not_stored())
             }
         }
@@ -91,12 +98,11 @@ impl Callbacks {
     /// Adds a plain status to its group. Returns `None` if it needs the general path.
     pub(super) async fn add_plain(
         &self,
-        plain: &Plain<'_>,
-    ) -> Option<(PendingStatuses, Option<NewUserId>)> {
-        let (post, status, (account, instance)) =
-            (&plain.post, plain.parsed.status, plain.instance);
-        let (factory, _) = self.channel(post.app.kind)?;
-        let (instances, addresses) = (&self.instances, || plain.parsed.addresses.iter().flatten());
+        (account, instance): InstanceKey,
+        status: PlainStatus,
+        addresses: &[Option<Address>],
+    ) -> Option<AddedStatus> {
+        let (instances, addresses) = (&self.instances, || addresses.iter().flatten());
         let mut user_id = None;
         if addresses().any(|address| !instances.recent_links().has(status.wa_id, address)) {
             let addresses = addresses().cloned().collect();
@@ -108,9 +114,20 @@ impl Callbacks {
         }
         let pending = instances.add_statuses(instance, &[status], user_id.as_ref())?;
         self.note_arrival(instance);
-        if let Some(prover) = factory.prover() {
-            prover.record_callback(post.signature, post.body);
-        }
         Some((pending, user_id))
+    }
+
+    /// Waits until a status is durable. Returns `false` if it still needs the general path, which
+    /// carries a new opt-out, and follows the shard to its next owner.
+    pub(super) async fn await_plain(&self, added: AddedStatus) -> Result<bool, Problem> {
+        let (pending, user_id) = added;
+        let instance = pending.instance();
+        let storing = self.instances.watch_callback(instance);
+        let is_stored = self.instances.await_statuses(pending).await;
+        storing.end(is_stored);
+        if !is_stored && self.node.ownership.owns(instance.shard()) {
+            return Err(problem::events_not_stored());
+        }
+        Ok(is_stored && user_id.is_none_or(|new| new.finish(self.instances.recent_links())))
     }
 }

@@ -115,6 +115,7 @@ requests! {
     engine::shards::probe::ProbeBulk,
     conversions::AddResults,
     contacts::writer::WriteContacts,
+    callbacks::forward::ReportStatuses,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

@@ -25,7 +25,7 @@ use zajil_model::shard_group::ShardGroup;
 use zajil_tasks::Tasks;
 
 use crate::support::batches::{new_batch, rows};
-use crate::support::{TokioClock, secret_keys, simulated};
+use crate::support::{TokioClock, posts, secret_keys, simulated};
 use bill::Cost;
 use channel::Channel;
 use counting_store::CountingStore;
@@ -33,8 +33,6 @@ use counting_store::CountingStore;
 mod bill;
 mod channel;
 mod counting_store;
-#[path = "../simulation/posts.rs"]
-mod posts;
 
 /// The share of one node. Four of ten nodes have seven groups, and the others have six.
 const NUMBERS: usize = 500;
@@ -148,6 +146,7 @@ async fn start_node(store: Arc<CountingStore>, channel: &Channel) -> Engine {
     gossip.spread();
     sleep(Duration::from_secs(30)).await;
     assert_eq!(engine.ownership().owned(), SHARDS);
+    assert!(engine.is_upgraded().await);
     engine
 }
 

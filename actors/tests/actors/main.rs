@@ -24,6 +24,7 @@ mod erasure;
 mod feed;
 mod figures;
 mod filling;
+mod forwarded_statuses;
 mod hand_over;
 mod held;
 mod interrupted_writes;

@@ -23,6 +23,8 @@ pub(crate) mod attempt_log;
 pub(crate) mod batches;
 
 pub(crate) mod people;
+#[path = "../simulation/posts.rs"]
+pub(crate) mod posts;
 pub(crate) mod receiver;
 
 pub(crate) mod simulated_receiver;

@@ -11,7 +11,10 @@ use zajil_actors::engine::Engine;
 use zajil_model::id::AccountId;
 use zajil_model::instance::{Instance, TransportSettings};
 use zajil_model::problem::Problem;
-use zajil_transport::{Callback, CallbackRoute, Notice, Secrets, TransportEvent, Verifier};
+use zajil_transport::{
+    Callback, CallbackRoute, Notice, PlainPost, PlainStatus, Secrets, StatusKind, TransportEvent,
+    Verifier,
+};
 
 /// All numbers have the same app, and the same business account with one daily limit.
 const APP: &str = "app";
@@ -83,6 +86,35 @@ impl Callback for PostFormat {
             events,
             stated_at: None,
         }])
+    }
+
+    /// A post is plain if nothing of its events is lost that way.
+    fn read_plain<'a>(&self, body: &'a [u8]) -> Option<PlainPost<'a>> {
+        let notice = self.read(body).ok()?.pop()?;
+        let (kind, wa_id, at) = notice.events.iter().find_map(|event| match *event {
+            TransportEvent::Acked { wa_id, at } => Some((StatusKind::Sent, wa_id, at)),
+            TransportEvent::Received { wa_id, at } => Some((StatusKind::Delivered, wa_id, at)),
+            TransportEvent::Read { wa_id, at } => Some((StatusKind::Read, wa_id, at)),
+            _ => None,
+        })?;
+        let channel_id = match notice.events.last()? {
+            TransportEvent::Named { channel_id, .. } => channel_id.to_string(),
+            _ => String::new(),
+        };
+        let plain = PlainPost {
+            number: notice.number?.into_string().into(),
+            channel_id: channel_id.into(),
+            status: PlainStatus {
+                wa_id,
+                kind,
+                at,
+                charge: None,
+                cost: None,
+            },
+            stated_at: at,
+            addresses: Default::default(),
+        };
+        (plain.to_report().into_events() == notice.events).then_some(plain)
     }
 
     fn on_events(&self, _: AccountId, _: &TransportSettings, _: &[TransportEvent]) {}

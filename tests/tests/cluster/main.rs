@@ -13,6 +13,7 @@ mod database;
 mod database_login;
 mod database_tls;
 mod export_import;
+mod forwarded_statuses;
 mod journey;
 mod lost_answers;
 mod many_numbers;

@@ -24,7 +24,7 @@ use zajil_transport::{
     SessionEvent, StopMode, Transport, TransportEvent, TransportFactory, TransportSpec,
 };
 
-use super::posts::{self, PostFormat};
+use crate::support::posts::{self, PostFormat};
 
 /// Milliseconds until the response, and then until each status, as in the benchmark `campaign`.
 const RESPONSE_MS: Range<u64> = 100..200;

@@ -18,12 +18,13 @@ use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
 use zajil_tasks::{Tasks, boxed};
 use zajil_transport::{
-    CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode,
-    Transport, TransportEvent, TransportFactory, TransportSpec,
+    Callback, CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound,
+    StopMode, Transport, TransportEvent, TransportFactory, TransportSpec,
 };
 
 use super::channel_files::ChannelFiles;
 use super::phone;
+use super::posts::PostFormat;
 
 /// Code of the failure after which a person must not get the message again for a day.
 pub(crate) const PERSON_LIMITED: u32 = 49;
@@ -68,6 +69,7 @@ struct Inside {
     reply_window: Option<Duration>,
     stores_files: bool,
     callback_need: CallbackNeed,
+    takes_posts: bool,
     /// Nodes that crashed. Their messages are ignored.
     crashed_nodes: HashSet<u64>,
 }
@@ -169,6 +171,11 @@ impl WhatsApp {
     /// Ends every attempt without an outcome, as a gateway does that responds with 502.
     pub(crate) fn set_gateway_down(&self, is_down: bool) {
         self.inside.lock().is_gateway_down = is_down;
+    }
+
+    /// Lets the engines process [posts](super::posts).
+    pub(crate) fn takes_posts(&self) {
+        self.inside.lock().takes_posts = true;
     }
 
     pub(crate) fn set_callback_need(&self, need: CallbackNeed) {
@@ -320,6 +327,10 @@ impl TransportFactory for WhatsApp {
             account: settings.get("business")?.into(),
             number: settings.get("number").unwrap_or_default().into(),
         })
+    }
+
+    fn callback(&self) -> Option<&dyn Callback> {
+        self.inside.lock().takes_posts.then_some(&PostFormat)
     }
 
     fn callback_need(&self) -> CallbackNeed {

@@ -138,6 +138,30 @@ mod tests {
     }
 
     #[test]
+    fn forwarded_status_has_the_events_of_its_post() {
+        let now = Timestamp::from_seconds(1_800_000_009);
+        for word in ["sent", "delivered", "read"] {
+            let value = serde_json::json!({
+                "messaging_product": "whatsapp", "metadata": { "phone_number_id": "2" },
+                "contacts": [{ "wa_id": "966501234567", "user_id": "SA.1" }],
+                "statuses": [{
+                    "id": "wamid.A", "status": word, "timestamp": "1800000000",
+                    "recipient_id": "966501234567", "recipient_user_id": "SA.1",
+                    "pricing": { "type": "regular", "category": "marketing" },
+                    "biz_opaque_callback_data": "3EB0A1B2C3D4E5F6071829",
+                }],
+            });
+            let change = serde_json::json!({ "value": value, "field": "messages" });
+            let body = format!(r#"{{"entry":[{{"id":"7","changes":[{change}]}}]}}"#).into_bytes();
+
+            let report = read_plain(&body, now).unwrap().1.to_report();
+
+            let notices = crate::callback::post::read(&body, &Default::default(), now).unwrap();
+            assert_eq!(report.into_events(), notices[0].events, "{word}");
+        }
+    }
+
+    #[test]
     fn body_with_more_than_one_status_is_left_alone() {
         let account = |[status, field, change, entry]: [&str; 4]| {
             let head = r#""messaging_product":"whatsapp","metadata":{"phone_number_id":"2"}"#;

@@ -131,6 +131,23 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Returns the value of the first of some rows that the log of a shard has, but their table
+    /// does not have yet. Only a database defers rows, and only those of
+    /// [`Table::SentIds`](crate::Table::SentIds). The owner of the shard has them in memory. Any
+    /// other node has to read the log, and may miss the rows of the last second.
+    async fn deferred_value(
+        &self,
+        _shard: Shard,
+        _keys: Vec<RowKey>,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
+        Ok(None)
+    }
+
+    /// Writes the deferred rows of an open shard to their table now, where a scan finds them.
+    async fn write_deferred(&self, _shard: Shard) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Reads chunks of a queue in the order of acceptance, starting after the id `after`, up to
     /// `max_messages` and `max_bytes`. Returns at least one chunk if there is one. May leave out
     /// chunks whose messages are all settled or scheduled.

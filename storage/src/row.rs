@@ -127,6 +127,10 @@ zajil_model::listed_enum! {
         /// and status. A database deletes a row after [`Table::STATUS_BODIES_LIFETIME`]. The
         /// embedded store keeps a write of only such rows out of its log, which lives much longer.
         StatusBodies = 42,
+        /// Meta's ids of sent messages and ours, in both directions: partition = direction, day and
+        /// a hash. A database defers the rows of an append until its next flush, so first ask
+        /// [`MessageLog::deferred_value`](crate::MessageLog::deferred_value).
+        SentIds = 43,
     }
 }
 

@@ -34,6 +34,10 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
         Ok(())
     }
 
+    /// Says that no node of version 0.7 uses the store any more. From then on, a database writes the
+    /// index of people in a form that such a node would not find.
+    fn on_upgraded(&self) {}
+
     /// Deletes an erased person from the index of people, which only a database has. A search may
     /// then miss their messages that were [stored](crate::MessageRecord::stored_since) up to `until`.
     async fn forget_recipient(

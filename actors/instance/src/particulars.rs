@@ -34,7 +34,8 @@ impl Instances {
             .sent_at
             .or(state.ended_at.filter(|_| state.by_channel));
         if let Some(at) = reported_at.filter(|_| is_named) {
-            particulars.channel_id = ids::channel_id_of(store, instance.id, at.day(), id).await?;
+            let channel_id = ids::channel_id_of(&self.node, instance.id, at.day(), id);
+            particulars.channel_id = channel_id.await?;
         }
         particulars.last_refusal = refusals::last_of(store, id, *state).await?;
         let refused = particulars.last_refusal.map(|refusal| refusal.failure);

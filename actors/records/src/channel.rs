@@ -19,6 +19,7 @@ pub mod earlier;
 pub mod errors;
 pub mod ids;
 pub mod refusals;
+pub mod sent_ids;
 
 #[derive(Clone, derive_more::Debug, Default)]
 #[debug("Channels({:?})", _0.factories.keys())]

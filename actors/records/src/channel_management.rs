@@ -225,8 +225,8 @@ impl ChannelManagement {
         let Some(id) = ours else {
             return Ok(Some(named.into()));
         };
-        let (store, today) = (&self.node.store, self.node.clock.now().day());
-        channel::ids::channel_id_of(store.as_ref(), instance.id, today, id).await
+        let today = self.node.clock.now().day();
+        channel::ids::channel_id_of(&self.node, instance.id, today, id).await
     }
 
     fn channel_with_secrets(
@@ -272,7 +272,7 @@ impl MessageIds for ChannelIds {
             return Ok(None);
         };
         let today = node.clock.now().day();
-        let found = channel::ids::channel_id_of(node.store.as_ref(), instance, today, id).await;
+        let found = channel::ids::channel_id_of(node, instance, today, id).await;
         found.map_err(std::io::Error::other)
     }
 }

@@ -95,7 +95,13 @@ impl NodeContext {
         }
         let check = || {
             let node = Arc::clone(self);
-            async move { Ok(check(&node).await) }
+            async move {
+                let awaited = check(&node).await;
+                if awaited.as_ref().is_ok_and(Vec::is_empty) {
+                    node.store.on_upgraded();
+                }
+                Ok(awaited)
+            }
         };
         self.upgrade.awaited.get(&(), check).await?
     }

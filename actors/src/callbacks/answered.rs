@@ -82,15 +82,16 @@ impl Callbacks {
         wamid: &Wamid,
         reference: Reference<'_>,
     ) -> Result<Option<MessageId>, StoreError> {
-        let store = &*self.node.store;
-        for day in ids::kept_days(reference.at.day()) {
-            let Some(id) = ids::our_id_by_token(store, instance, day, wamid).await? else {
+        let (node, days) = (&self.node, ids::kept_days(reference.at.day()));
+        if wamid.is_by_business() {
+            return ids::our_id_by_token(node, instance, &Vec::from_iter(days), wamid).await;
+        }
+        // Another person's message may have the same token, on another day.
+        for day in days {
+            let Some(id) = ids::our_id_by_token(node, instance, &[day], wamid).await? else {
                 continue;
             };
-            if wamid.is_by_business() {
-                return Ok(Some(id));
-            }
-            let written = inbound::find(store, account, id).await?;
+            let written = inbound::find(&*node.store, account, id).await?;
             if written.is_some_and(|written| written.message.sender.may_have(reference.person)) {
                 return Ok(Some(id));
             }

@@ -78,7 +78,7 @@ impl Callbacks {
             else {
                 continue;
             };
-            let accepted = ids::channel_id_of(store, instance.id, sent_at.day(), id).await?;
+            let accepted = ids::channel_id_of(&self.node, instance.id, sent_at.day(), id).await?;
             if accepted.is_some_and(|accepted| shared_part(&accepted) != shared_part(channel_id)) {
                 let is_its_refusal = |event: &&_| matches!(event, TransportEvent::Refused { wa_id, .. } if wa_id == failed);
                 let first = at - events[..at].iter().rev().take_while(is_its_refusal).count();

@@ -39,7 +39,9 @@ impl Callbacks {
         for id in &channel_ids {
             by_token.push(async move {
                 match Wamid::parse(id.text) {
-                    Some(wamid) => ids::our_id_by_token(store, id.instance, id.day, &wamid).await,
+                    Some(wamid) => {
+                        ids::our_id_by_token(&self.node, id.instance, &[id.day], &wamid).await
+                    }
                     None => Ok(None),
                 }
             });

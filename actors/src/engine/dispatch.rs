@@ -116,6 +116,7 @@ requests! {
     conversions::AddResults,
     contacts::writer::WriteContacts,
     callbacks::forward::ReportStatuses,
+    channel::sent_ids::ReadDeferredRow,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

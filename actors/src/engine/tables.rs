@@ -141,6 +141,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
     (channel::ids::CHANNEL_IDS.declaration, InSort),
     (channel::ids::MESSAGE_IDS.declaration, InSort),
     (channel::refusals::REFUSALS.declaration, MessageInSort),
+    (channel::sent_ids::CHANNEL_IDS.declaration, InSort),
+    (channel::sent_ids::MESSAGE_IDS.declaration, InSort),
     (conversions::claims::CLAIMS.declaration, MessageInValue),
     (conversions::claims::PURCHASES.declaration, MessageInSort),
     (daily_limit::counted_people::PEOPLE.declaration, InSort),

@@ -107,7 +107,7 @@ async fn slow_numbers_share_their_database_requests() {
         "{read} are read"
     );
     assert!(cost.requests <= 1.5 && cost.paxos_rounds <= 0.1, "{cost:?}");
-    assert!((6.0..7.0).contains(&cost.partitions), "{cost:?}");
+    assert!((3.5..4.5).contains(&cost.partitions), "{cost:?}");
 }
 
 /// Starts a cluster of one node, because a node without a cluster stores an upload more cheaply.

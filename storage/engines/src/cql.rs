@@ -69,7 +69,6 @@ use db::CqlDatabase;
 use group::OpenGroup;
 use lifetime::GroupLifetime;
 use open_groups::FailedOpening;
-use shard::ShardProjection;
 use writer::WriterMsg;
 
 /// Number of threads that send database requests. Two are enough, because they only transfer data.
@@ -100,7 +99,7 @@ struct CqlInner {
     /// Groups that recently could not be opened.
     failed_openings: Mutex<FxHashMap<ShardGroup, FailedOpening>>,
     /// Recently read projections of shards that other nodes serve.
-    views: Mutex<FxHashMap<Shard, Arc<ShardProjection>>>,
+    views: Mutex<FxHashMap<Shard, Arc<read_view::ReadView>>>,
     /// A group holds the lock of its first shard while it is opened or closed. So a group that opens
     /// slowly does not delay others.
     open_locks: Vec<tokio::sync::Mutex<()>>,
@@ -108,6 +107,8 @@ struct CqlInner {
     waiting: Arc<AtomicUsize>,
     closed: AtomicBool,
     listed: dated::Listed,
+    /// See [`Store::on_upgraded`](zajil_storage::Store::on_upgraded).
+    is_upgraded: AtomicBool,
 }
 
 /// A store in a database that several nodes share.
@@ -193,6 +194,7 @@ impl CqlStore {
             waiting: Arc::default(),
             closed: AtomicBool::new(false),
             listed: dated::Listed::default(),
+            is_upgraded: AtomicBool::new(false),
         })
     }
 }

@@ -15,6 +15,7 @@ mod checks;
 mod ending;
 mod ledger;
 mod phases;
+mod quotes;
 mod setup;
 mod snapshot;
 mod stored_rows;
@@ -128,6 +129,8 @@ async fn travel(
     if let Some(ending) = ending {
         named("the ending", Box::pin(ending.run(&mut journey))).await;
     }
+    let erasure = Box::pin(quotes::erasure_finds_every_message(&journey));
+    named("the erasure", erasure).await;
     Ok(())
 }
 

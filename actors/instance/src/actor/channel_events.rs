@@ -1,6 +1,7 @@
 //! Processes events that the messaging channel reports: session changes, restrictions, limits and
 //! inbound messages. Passes reports about sent messages to `outcomes`.
 
+use zajil_actors_records::channel::ids::ChannelId;
 use zajil_model::id::MessageId;
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
@@ -101,10 +102,16 @@ impl InstanceState {
                 channel_id,
                 at,
             } => {
-                let (notes, instance) = (&mut self.notes, self.me.id());
-                if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
+                let (notes, node) = (&mut self.notes, &self.me.context.node);
+                let channel_id = ChannelId {
+                    instance: self.me.id(),
+                    day: at.day(),
+                    text: &channel_id,
+                };
+                if let Some(id) = node.wa_key.message_id(wa_id)
                     && !self.me.context.counted_reports.lock().is_confirmed(id)
-                    && let Some(rows) = notes.on_named(instance, id, &channel_id, at)
+                    && let Some(rows) =
+                        notes.on_named(channel_id, id, now, node.is_known_upgraded())
                 {
                     self.outcomes.add_channel_id(id, rows);
                 }

@@ -4,6 +4,7 @@
 use rustc_hash::FxHashSet;
 use zajil_actors_records::channel::errors;
 use zajil_actors_records::channel::ids::ChannelId;
+use zajil_actors_records::channel::sent_ids::SentIds;
 use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::refusal::ChannelError;
@@ -21,6 +22,7 @@ pub(super) struct ChannelNotes {
     /// Messages whose id was reported once, until they are confirmed. Both the response and the first
     /// callback have the id.
     named: FxHashSet<MessageId>,
+    sent_ids: SentIds,
     /// Newest last.
     errors: Vec<ChannelError>,
 }
@@ -42,10 +44,10 @@ impl ChannelNotes {
     /// Returns the rows that store the channel's id of a message, unless they were just written.
     pub(super) fn on_named(
         &mut self,
-        instance: InstanceId,
+        channel_id: ChannelId<'_>,
         id: MessageId,
-        text: &str,
-        at: Timestamp,
+        now: Timestamp,
+        is_upgraded: bool,
     ) -> Option<RowGroup> {
         let named = &mut self.named;
         if named.remove(&id) {
@@ -55,11 +57,14 @@ impl ChannelNotes {
             named.clear();
         }
         named.insert(id);
-        let channel_id = ChannelId {
+        let ChannelId {
             instance,
-            day: at.day(),
+            day,
             text,
-        };
+        } = channel_id;
+        if is_upgraded && let Some(rows) = self.sent_ids.rows((instance, id), text, day, now) {
+            return Some(rows);
+        }
         let mut rows = RowGroup::default();
         if !channel_id.put_ours_by_token(id, &mut rows) {
             channel_id.put_ours(id, &mut rows);
@@ -99,9 +104,31 @@ impl ChannelNotes {
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::Table;
+
     use super::*;
 
     const WAMID: &str = "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==";
+
+    #[test]
+    fn cheaper_rows_wait_for_the_upgrade() {
+        let (instance, id) = (InstanceId::new(1).unwrap(), MessageId::new(3).unwrap());
+        let at = Timestamp::from_seconds(1_800_000_000);
+        let tables = |text, is_upgraded| {
+            let day = at.day();
+            let channel_id = ChannelId {
+                instance,
+                day,
+                text,
+            };
+            let written = ChannelNotes::default().on_named(channel_id, id, at, is_upgraded);
+            Vec::from_iter(written.unwrap().rows.iter().map(|row| row.key.table))
+        };
+
+        assert_eq!(tables(WAMID, true), [Table::SentIds; 2]);
+        assert_eq!(tables(WAMID, false), [Table::ChannelIds; 2]);
+        assert_eq!(tables("other", true), [Table::ChannelIds; 2]);
+    }
 
     #[test]
     fn whole_id_is_a_key_only_if_it_has_no_token() {
@@ -115,7 +142,7 @@ mod tests {
                 text,
             };
             channel_id.put_ours(id, &mut whole);
-            let written = ChannelNotes::default().on_named(instance, id, text, at);
+            let written = ChannelNotes::default().on_named(channel_id, id, at, false);
             let rows = written.unwrap().rows;
             rows.iter().any(|row| row.key == whole.rows[0].key)
         };

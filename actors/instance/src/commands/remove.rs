@@ -34,6 +34,9 @@ owner_request!(
         instances.context.totals.forget(instance.id);
         instances.context.faults.forget(instance.id);
         instances.delete_channel_ids(&instance);
+        // The deletion of an account scans the tables, and would miss Meta's newest ids.
+        let shard = instance.id.shard();
+        instances.node.store.write_deferred(shard).await?;
         Ok(if purged.is_confirmed() {
             applied
         } else {

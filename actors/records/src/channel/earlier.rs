@@ -78,7 +78,7 @@ mod tests {
     use zajil_storage_engines::MemoryStore;
 
     use super::*;
-    use crate::channel::ids::{channel_id_of, our_ids};
+    use crate::channel::ids::{our_ids, stored_channel_id};
 
     #[tokio::test]
     async fn ids_of_format_2_are_found() {
@@ -111,7 +111,7 @@ mod tests {
             our_ids(&store, &earlier, &ids).await,
             Ok(vec![None, Some(id(3))])
         );
-        let channel_id = channel_id_of(&store, instance, day, id(3)).await;
+        let channel_id = stored_channel_id(&store, instance, day, id(3)).await;
         assert_eq!(channel_id, Ok(Some("abc".into())));
     }
 }

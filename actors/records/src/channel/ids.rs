@@ -2,13 +2,16 @@
 //!
 //! The mapping is used to detect repeated events, and to resolve replies, quotes and reactions.
 //! Our id is stored under the whole text of the channel's id, under its [token](Wamid::token), or
-//! under both.
+//! under both. The messages that Zajil sends through Meta have [cheaper rows](super::sent_ids) once
+//! the cluster is upgraded from 0.7. The lookups here read those, too.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use sha2::{Digest, Sha256};
+use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::rows::{
-    Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, read_all,
+    Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, TypedRow, read_all,
 };
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
@@ -17,6 +20,7 @@ use zajil_tasks::boxed;
 use zajil_transport::wamid::Wamid;
 
 use super::earlier::{self, EarlierIds};
+use super::sent_ids;
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
@@ -86,11 +90,14 @@ impl ChannelId<'_> {
 }
 
 fn key(instance: InstanceId, hash: Hash) -> (u64, (InstanceId, Hash)) {
-    let first = u64::from_be_bytes(*hash.first_chunk().expect("a hash has 16 bytes"));
-    (first, (instance, hash))
+    (leading_bits(hash), (instance, hash))
 }
 
-fn hash_of(bytes: &[u8]) -> Hash {
+pub(super) const fn leading_bits(hash: Hash) -> u64 {
+    (u128::from_be_bytes(hash) >> 64) as u64
+}
+
+pub(super) fn hash_of(bytes: &[u8]) -> Hash {
     let digest = Sha256::digest(bytes);
     *digest.first_chunk().expect("a digest has 32 bytes")
 }
@@ -116,34 +123,76 @@ pub async fn our_ids(
     Ok(found)
 }
 
-/// Returns our id of a message with the same token, if it was stored for that day.
+/// Returns our id of a message with the same token, if it was stored for one of these days.
 #[boxed]
 pub async fn our_id_by_token(
-    store: &dyn RowStore,
+    node: &Arc<NodeContext>,
     instance: InstanceId,
-    day: Day,
+    days: &[Day],
     wamid: &Wamid,
 ) -> Result<Option<MessageId>, StoreError> {
+    let sent = |day: &Day| sent_ids::our_id_rows(instance, *day, wamid);
+    let all = Vec::from_iter(days.iter().flat_map(sent));
+    if let Some(id) = sent_ids::deferred(node, instance.shard(), &all).await? {
+        return Ok(Some(id));
+    }
     let (hash, sort) = key(instance, hash_of(wamid.token()));
-    let row = MESSAGE_IDS.row(day, hash, sort);
-    row.get_if_intact(store).await
+    for day in days {
+        let others = vec![MESSAGE_IDS.row(*day, hash, sort)];
+        if let Some(id) = first_stored(&*node.store, [sent(day), others]).await? {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.
 #[boxed]
 pub async fn channel_id_of(
+    node: &Arc<NodeContext>,
+    instance: InstanceId,
+    newest: Day,
+    id: MessageId,
+) -> Result<Option<Box<str>>, StoreError> {
+    let sent = |day| sent_ids::channel_id_row(instance, day, id);
+    // An older message has no deferred row, so its owner need not be asked.
+    let oldest = Day(node.clock.now().day().0 - RETENTION_DAYS);
+    let all = Vec::from_iter(kept_days(newest).filter(|day| *day > oldest).map(sent));
+    match sent_ids::deferred(node, instance.shard(), &all).await? {
+        Some(channel_id) => Ok(Some(channel_id.into())),
+        None => stored_channel_id(&*node.store, instance, newest, id).await,
+    }
+}
+
+pub(super) async fn stored_channel_id(
     store: &dyn RowStore,
     instance: InstanceId,
     newest: Day,
     id: MessageId,
 ) -> Result<Option<Box<str>>, StoreError> {
     for day in kept_days(newest) {
-        let earlier = earlier::channel_id_row(instance, day, id);
-        let current = CHANNEL_IDS.row(day, neighbours_hash(instance, id), (instance, id));
-        for row in [current, earlier] {
-            if let Some(channel_id) = row.get_if_intact(store).await? {
-                return Ok(Some(channel_id.into()));
-            }
+        let sent = vec![sent_ids::channel_id_row(instance, day, id)];
+        let others = vec![
+            CHANNEL_IDS.row(day, neighbours_hash(instance, id), (instance, id)),
+            earlier::channel_id_row(instance, day, id),
+        ];
+        if let Some(channel_id) = first_stored(store, [sent, others]).await? {
+            return Ok(Some(channel_id.into()));
+        }
+    }
+    Ok(None)
+}
+
+/// Reads each list of rows with one request, until a row is found.
+async fn first_stored<V>(
+    store: &dyn RowStore,
+    lists: [Vec<TypedRow<V>>; 2],
+) -> Result<Option<V>, StoreError> {
+    for rows in lists {
+        let values = store.values(rows.iter().map(|row| &row.key).collect());
+        let intact = |(value, row): (_, &TypedRow<V>)| row.decode(&value).unwrap_or(None);
+        if let Some(found) = values.await?.into_iter().zip(&rows).find_map(intact) {
+            return Ok(Some(found));
         }
     }
     Ok(None)

@@ -24,6 +24,9 @@ const RECORD_BYTES: usize = 16;
 
 const FLUSH_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Partitions for an entry of the index of people, if a node writes the 13,800 of a minute together.
+const INDEX_PARTITIONS: f64 = 0.29;
+
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cost {
     pub(super) requests: f64,
@@ -35,6 +38,7 @@ pub(super) struct Cost {
 pub(super) struct Bill {
     by_cause: BTreeMap<String, Cost>,
     changed: BTreeSet<Shard>,
+    deferred: BTreeMap<ShardGroup, Vec<RowWrite>>,
 }
 
 impl Bill {
@@ -61,6 +65,10 @@ impl Bill {
                 }
             }
             bytes += own_rows.iter().copied().map(row_bytes).sum::<usize>();
+            let is_deferred = |row: &mut &RowWrite| row.key.table == Table::SentIds;
+            let deferred = self.deferred.entry(ShardGroup::of(appends[0].shard));
+            let deferred = deferred.or_default();
+            deferred.extend(own_rows.extract_if(.., is_deferred).cloned());
             log.push(Request {
                 partitions: 1,
                 bytes,
@@ -109,12 +117,16 @@ impl Bill {
     }
 
     /// Adds the share of the flushes that falls into the time of this bill. A group writes its redo
-    /// log and its head, and a shard needs up to two requests.
+    /// log and its head, and a shard needs up to two requests. The deferred rows count as if they
+    /// were flushed at the end of that time, although a longer wait would let more share a partition.
     pub(super) fn add_flushes(&mut self, time: Duration) {
         let groups = BTreeSet::from_iter(self.changed.iter().copied().map(ShardGroup::of)).len();
         let writes = groups + 2 * self.changed.len();
         let all = Cost::paxos(groups) + Cost::plain(writes, writes);
         self.add("flush", all * time.div_duration_f64(FLUSH_INTERVAL));
+        for rows in std::mem::take(&mut self.deferred).into_values() {
+            self.add("deferred rows", share(pack(rows.iter().collect())));
+        }
     }
 
     /// Prints the cost of each cause for a message, and returns their sum.
@@ -131,7 +143,7 @@ impl Bill {
     /// In a long queue, the bodies have left the memory when their turn comes.
     fn add_chunk(&mut self, messages: u32) {
         self.add("write and read bodies", Cost::plain(2, 2));
-        let requests = f64::from(messages) / MAX_PARTITIONS as f64;
+        let requests = f64::from(messages) * INDEX_PARTITIONS / MAX_PARTITIONS as f64;
         self.add("index of people", Cost::plain(1, MAX_PARTITIONS) * requests);
     }
 }

@@ -44,6 +44,7 @@ zajil_model::listed_enum! {
         Votes,
         OptsOut,
         GetsMessage,
+        GetsMessageWithToken,
         IsRefused,
         IsContact,
         IsContactOfLargeAccount,
@@ -103,6 +104,13 @@ impl Activity {
             }
             Self::GetsMessage | Self::IsRefused => {
                 send(node, person).await;
+            }
+            Self::GetsMessageWithToken => {
+                let message = json!({
+                    "instance": "my-instance", "recipient": person.phone(),
+                    "content": person.words, "client_ref": super::channel::WITH_TOKEN,
+                });
+                node.post("/messages/send", &message).await;
             }
             Self::IsContact => add_contact(node, person).await,
             Self::IsContactOfLargeAccount => {

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use zajil_model::address::Address;
 use zajil_model::channel_template::ChannelTemplate;
@@ -37,6 +39,14 @@ struct Session {
     refuses_messages: bool,
 }
 
+/// The reference of a message whose id has exactly the form of Meta's, which has its own tables.
+pub(super) const WITH_TOKEN: &str = "with a token";
+
+fn id_with_token(Person { number, .. }: Person) -> String {
+    let fields = format!("\x1C\x18\x0C{number}\x15\x02\0\x11\x18\x12{number:018X}\0");
+    format!("wamid.{}", STANDARD.encode(fields))
+}
+
 /// Like the ids of Meta, it contains the number of the recipient.
 pub(super) fn id_of_message_to(person: Person) -> String {
     format!("wamid.{}", person.number)
@@ -61,7 +71,10 @@ impl Session {
                 },
             ];
         }
-        let channel_id = id_of_message_to(person).into();
+        let channel_id = match message.message.get().message().client_ref.as_deref() {
+            Some(WITH_TOKEN) => id_with_token(person).into(),
+            _ => id_of_message_to(person).into(),
+        };
         let addresses = vec![recipient, Address::parse(person.user_id).unwrap()];
         vec![
             TransportEvent::Named {

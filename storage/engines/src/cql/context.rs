@@ -81,6 +81,14 @@ impl GroupContext {
     }
 }
 
+impl ShardContext {
+    /// Blocks until a read of a projection has its response. If the writer has applied a record
+    /// itself, another thread takes over the other tasks of its thread.
+    pub(super) fn wait_for<T>(&self, read: impl Future<Output = T>) -> T {
+        tokio::task::block_in_place(|| self.handle.block_on(read))
+    }
+}
+
 /// Returns what the column `shard` contains for the head, the log and the flushes of a group. Whole
 /// groups follow the shards, so they need no tables of their own.
 pub(super) const fn stored_number(group: ShardGroup) -> i16 {

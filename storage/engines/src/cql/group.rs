@@ -15,10 +15,12 @@ use super::shard::OpenShard;
 use super::shared_requests::Urgency;
 
 mod acquire;
+mod deferred_rows;
 mod earlier;
 mod flush;
 mod recover;
 
+pub(super) use deferred_rows::DeferredRows;
 pub use recover::RecoveredGroup;
 
 #[derive(derive_more::Debug)]
@@ -30,6 +32,7 @@ pub(super) struct OpenGroup {
     pub(super) log: LogClock,
     /// `None` for an import, which has the database to itself.
     pub(super) lease: Option<OwnLease>,
+    pub(super) deferred: DeferredRows,
     shards: Vec<LazyShard>,
     /// Former owners wrote no record above this tick, which is the time part of a log position.
     previous_log_end: Tick,

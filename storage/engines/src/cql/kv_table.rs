@@ -1,9 +1,9 @@
 //! Key-value store for the projection of a shard, in a CQL table.
 //!
-//! A projection runs on blocking threads and expects a local store. So each read blocks until the
-//! database responds. Reads for log records that are being applied are retried until they succeed:
-//! these records are durable, and applying only a part of them would damage the projection
-//! permanently. Reads for queries fail after a timeout.
+//! A projection expects a local store, so each read blocks its thread until the database responds.
+//! Reads for log records that are being applied are retried until they succeed: these records are
+//! durable, and applying only a part of them would damage the projection permanently. Reads for
+//! queries fail after a timeout.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -44,6 +44,7 @@ pub(super) struct CqlKv {
     access: Access,
     /// Whether no record of the shard was ever flushed, so that there is nothing to read.
     is_blank: AtomicBool,
+    has_read: AtomicBool,
     periods: Mutex<BTreeSet<u32>>,
     summaries: RangeCache,
     blocks: RangeCache,
@@ -100,6 +101,7 @@ impl CqlKv {
             context,
             access,
             is_blank: is_blank.into(),
+            has_read: AtomicBool::default(),
             periods: Mutex::default(),
             summaries: RangeCache::new(SUMMARY_BYTES),
             blocks: RangeCache::new(BLOCK_BYTES),
@@ -122,6 +124,11 @@ impl CqlKv {
 
     pub(super) const fn lifetime(&self) -> &Arc<GroupLifetime> {
         &self.context.lifetime
+    }
+
+    /// Whether anything was read from the database since the last call.
+    pub(super) fn take_has_read(&self) -> bool {
+        self.has_read.swap(false, Ordering::Relaxed)
     }
 
     /// Makes the next commit a part of a flush of the group.
@@ -171,8 +178,9 @@ impl CqlKv {
         if self.is_blank.load(Ordering::Acquire) {
             return Ok(None);
         }
+        self.has_read.store(true, Ordering::Relaxed);
         let context = &self.context;
-        context.handle.block_on(read_key(context, space, key))
+        context.wait_for(read_key(context, space, key))
     }
 
     fn scan_stored(
@@ -182,12 +190,7 @@ impl CqlKv {
         direction: Direction,
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
-        let ShardContext {
-            shard,
-            db,
-            handle,
-            lifetime,
-        } = &self.context;
+        let context @ ShardContext { db, lifetime, .. } = &self.context;
         let statement = match direction {
             Direction::Up => &db.statements.kv.scan_up,
             Direction::Down => &db.statements.kv.scan_down,
@@ -199,8 +202,9 @@ impl CqlKv {
             if range.from >= range.to || self.is_blank.load(Ordering::Acquire) {
                 continue;
             }
+            self.has_read.store(true, Ordering::Relaxed);
             let (from, to) = (range.from.clone(), range.to.clone());
-            let values = (shard.number() as i16, number(space), &from, &to);
+            let values = (context.shard.number() as i16, number(space), &from, &to);
             let mut is_over = false;
             let each = |(key, value): (Vec<u8>, Vec<u8>)| {
                 is_over = visit(&key, &value).is_break();
@@ -215,7 +219,7 @@ impl CqlKv {
                     ControlFlow::Continue(())
                 }
             };
-            match handle.block_on(db.scan(statement, INITIAL_PAGE_SIZE, values, each)) {
+            match context.wait_for(db.scan(statement, INITIAL_PAGE_SIZE, values, each)) {
                 Ok(()) if is_over => return Ok(()),
                 Ok(()) => {}
                 Err(failed) if lifetime.queries.must_give_up() => {
@@ -224,7 +228,7 @@ impl CqlKv {
                 Err(failed) => {
                     let mut parts = split_range::parts_after(&failed, &range, direction);
                     if parts.is_empty() {
-                        handle.block_on(retries.wait(&failed.reason));
+                        context.wait_for(retries.wait(&failed.reason));
                         parts.push(range);
                     }
                     ranges.extend(parts);

@@ -139,14 +139,9 @@ pub(super) struct CqlChunkSource(pub(super) ShardContext);
 
 impl ChunkSource for CqlChunkSource {
     fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>, StoreError> {
-        let ShardContext {
-            db,
-            handle,
-            lifetime,
-            ..
-        } = &self.0;
+        let ShardContext { db, lifetime, .. } = &self.0;
         let read = retry_until_success(lifetime, "read the log", move || read_one(db, lsn));
-        let payload = handle.block_on(read)?.ok_or_else(|| missing::chunk(lsn))?;
+        let payload = self.0.wait_for(read)?.ok_or_else(|| missing::chunk(lsn))?;
         match codec::decode(&payload)? {
             (_, Record::Accept(chunk)) => Ok(chunk),
             _ => Err(StoreError::corrupt("log", format!("no chunk at {lsn}"))),

@@ -334,9 +334,7 @@ impl CqlInner {
         query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
     ) -> Result<T, StoreError> {
         self.check()?;
-        if let Ok(open) = self.serving(shard).map(|served| served.open)
-            && open.context.lifetime.ensure_open().is_ok()
-        {
+        if let Some(open) = self.live_group(shard) {
             let result = self.read_owned(shard, query.clone()).await;
             // A query fails if its shard leaves this node meanwhile.
             if result.is_ok() || self.served_in_epoch(shard, open.epoch).is_ok() {
@@ -344,7 +342,14 @@ impl CqlInner {
             }
         }
         let view = read_view::read_view(self, shard).await?;
-        self.run_blocking(view, query).await
+        self.run_blocking(Arc::clone(&view.projection), query).await
+    }
+
+    /// Returns a group that this node serves and has not lost.
+    pub(super) fn live_group(&self, shard: Shard) -> Option<Arc<OpenGroup>> {
+        let open = self.serving(shard).ok()?.open;
+        open.context.lifetime.ensure_open().ok()?;
+        Some(open)
     }
 
     /// Queries a shard that this node serves.
@@ -367,9 +372,7 @@ impl CqlInner {
 
     /// Returns a shard if this node serves it and has it in memory.
     pub(super) fn loaded(&self, shard: Shard) -> Option<Arc<OpenShard>> {
-        let open = self.serving(shard).ok()?.open;
-        open.context.lifetime.ensure_open().ok()?;
-        open.loaded(shard).cloned()
+        self.live_group(shard)?.loaded(shard).cloned()
     }
 
     /// Returns all shards that [`loaded`](Self::loaded) would return.

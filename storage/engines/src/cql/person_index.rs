@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::id::{MessageId, SHARD_BITS, Tick};
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, MessageId, SHARD_BITS, Tick};
+use zajil_model::time::Timestamp;
 use zajil_storage::{ListRequest, StoreError};
 
 use super::CqlInner;
@@ -17,7 +19,7 @@ use crate::projection::search::Term;
 
 mod backlog;
 pub(super) mod fill;
-pub(super) mod table;
+mod table;
 
 pub(super) use backlog::Backlog;
 
@@ -36,12 +38,13 @@ impl CqlInner {
         };
         let person = Term::Recipient(recipient).long_hash(account);
         // Memory before the table, because entries move in that direction.
-        let mut covered = BTreeMap::new();
+        let (mut covered, mut weeks) = (BTreeMap::new(), BTreeSet::new());
         for shard in BTreeSet::from_iter(filter.instances.iter().map(|id| id.shard())) {
             if let Some(open) = self.loaded(shard)
                 && let Some(ids) = open.unindexed.lock().ids_of(person)
             {
                 covered.insert(shard, ids);
+                weeks.extend(open.projection.period_numbers());
             }
         }
         if covered.is_empty() {
@@ -63,7 +66,9 @@ impl CqlInner {
             return Ok(());
         }
         let before = request.before.unwrap_or_else(key::highest).get();
-        let Some(stored) = table::ids_of(&self.db, person, from..before).await? else {
+        let first_week = MessageId::new(from).map_or(0, key::period_of);
+        let weeks = weeks.split_off(&first_week);
+        let Some(stored) = table::ids_of(&self.db, person, weeks, from..before).await? else {
             return Ok(());
         };
         for id in stored {
@@ -77,6 +82,25 @@ impl CqlInner {
         covered.retain(|_, ids| !ids.is_empty());
         filter.candidates = covered;
         Ok(())
+    }
+
+    /// See [`Store::forget_recipient`](zajil_storage::Store::forget_recipient).
+    pub(super) async fn forget_person(
+        &self,
+        account: AccountId,
+        recipient: &Address,
+        until: Timestamp,
+    ) -> Result<(), StoreError> {
+        let person = Term::Recipient(recipient).long_hash(account);
+        // Any message that is kept may get its entry later. Older entries exist if the retention
+        // was longer.
+        let now = self.db.clock.now();
+        let kept = key::period_at(now.min(until) - self.config.retention);
+        let oldest = table::oldest_week(&self.db).await?;
+        let first = oldest.map_or(kept, |oldest| oldest.min(kept));
+        // The copy of a campaign's row has a newer id, but counts as stored with its original.
+        let weeks = first.saturating_sub(1)..=key::period_at(now.max(until) + ID_SLACK);
+        table::forget(&self.db, person, weeks, until).await
     }
 }
 

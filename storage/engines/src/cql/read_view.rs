@@ -14,6 +14,7 @@ use zajil_storage::StoreError;
 use zajil_tasks::SpawnBoxed as _;
 
 use super::context::index_in;
+use super::group::DeferredRows;
 use super::group_head::{self, GroupHead, StoredHead};
 use super::kv_table::Access;
 use super::lifetime::GroupLifetime;
@@ -37,11 +38,17 @@ const VIEW_TIMEOUT: Duration = Duration::from_secs(15);
 /// leaves the database to the takeover.
 const MAX_VIEWS: usize = 64;
 
+#[derive(Debug)]
+pub(super) struct ReadView {
+    pub(super) projection: Arc<ShardProjection>,
+    pub(super) deferred: DeferredRows,
+}
+
 /// Returns a current or recent view of a shard.
 pub(super) async fn read_view(
     shared: &Arc<CqlInner>,
     shard: Shard,
-) -> Result<Arc<ShardProjection>, StoreError> {
+) -> Result<Arc<ReadView>, StoreError> {
     let until = tokio::time::Instant::now() + VIEW_TIMEOUT;
     loop {
         if let Some(view) = shared.views.lock().get(&shard) {
@@ -84,6 +91,7 @@ pub(super) async fn read_final(
     let (projection, replay) = assemble(shared, group, shard, &stored, Arc::default()).await?;
     let context = shared.open_context.of(group, Arc::default());
     writer::put_rows(&context, replay.rows_at, replay.rows, Urgency::Now).await?;
+    replay.deferred.write(&context).await?;
     // The next log record must come after the ceiling. Readers of the change feed may already have
     // reached the ceiling, even if the last record is far below it. They would miss new changes
     // below the ceiling.
@@ -110,7 +118,7 @@ fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<(
     Ok(())
 }
 
-async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProjection, StoreError> {
+async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ReadView, StoreError> {
     let lifetime = Arc::new(GroupLifetime::default());
     let ending = Arc::clone(&lifetime);
     shared.open_context.handle.spawn_boxed(async move {
@@ -123,7 +131,11 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProject
     // A serial read would compete with the takeover for the same row.
     let (group, stored) = read_head(shared, &shared.db.statements.shards.row_quorum, shard).await?;
     let stored = stored.unwrap_or_default();
-    Ok(assemble(shared, group, shard, &stored, lifetime).await?.0)
+    let (projection, replay) = assemble(shared, group, shard, &stored, lifetime).await?;
+    Ok(ReadView {
+        projection: Arc::new(projection),
+        deferred: replay.deferred,
+    })
 }
 
 /// Returns the group that has the data of a shard, and its head.

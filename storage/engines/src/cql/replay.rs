@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use zajil_model::id::Shard;
 use zajil_storage::StoreError;
 
+use super::group::DeferredRows;
 use super::log_clock::shard_of;
 use super::log_table::LogRecord;
 use crate::codec::{self, Record, RowChange};
@@ -16,8 +17,10 @@ pub(super) type Appends = Vec<Vec<Positioned>>;
 #[derive(Debug, Default)]
 pub(super) struct Replay {
     pub(super) appends: BTreeMap<Shard, Appends>,
-    /// The rows of the last commit. All earlier rows are in their table, because an owner writes
-    /// them before it adds anything to the log.
+    /// The deferred rows of all commits.
+    pub(super) deferred: DeferredRows,
+    /// The other rows of the last commit. Those of earlier commits are in their table, because an
+    /// owner writes them before it adds anything to the log.
     pub(super) rows: Vec<RowChange>,
     /// Timestamp of these rows.
     pub(super) rows_at: i64,
@@ -40,12 +43,15 @@ impl Replay {
             }
             let (lsn, len) = (stored.lsn, stored.payload.len() as u32);
             match record {
-                Record::Rows(changes) if stored.at == replay.rows_at => rows.extend(changes),
-                Record::Rows(_) => {}
+                Record::Rows(changes) => rows.extend(changes),
                 record => append.push(Positioned { lsn, len, record }),
             }
             if flags.last {
-                replay.rows.append(&mut rows);
+                let (deferred, others) = rows.drain(..).partition(DeferredRows::include);
+                replay.deferred.add(stored.at, deferred);
+                if stored.at == replay.rows_at {
+                    replay.rows.extend(others);
+                }
             }
             if flags.last && !append.is_empty() {
                 let appends = replay.appends.entry(shard_of(lsn)).or_default();

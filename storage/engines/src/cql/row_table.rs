@@ -18,8 +18,10 @@ mod prefixes;
 
 pub(super) use full_scan::{each_row, scan_page};
 pub(super) use listing::rows;
-pub(super) use named::values;
-pub(super) use packing::{MAX_PARTITIONS, MAX_SHARED_BYTES, PlainWrite, ROW_OVERHEAD, pack};
+pub(super) use named::{MAX_READ_PARTITIONS, values};
+pub(super) use packing::{
+    MAX_PARTITIONS, MAX_SHARED_BYTES, PlainWrite, ROW_OVERHEAD, pack, pack_sizes,
+};
 pub(super) use prefixes::{Wanted, rows_of_many};
 
 /// Tables with unique names, leases, owners and limits. A read must not miss an acknowledged write,

@@ -255,6 +255,9 @@ statements! {
         scan_down: Scan =
             "SELECT key, value FROM KEYSPACE.kv \
              WHERE shard = ? AND space = ? AND key >= ? AND key < ? ORDER BY key DESC",
+        keys_of_many: Read =
+            "SELECT key FROM KEYSPACE.kv \
+             WHERE shard = ? AND space IN ? AND key >= ? AND key < ? LIMIT ?",
         put: Append =
             "INSERT INTO KEYSPACE.kv (shard, space, key, value) VALUES (?, ?, ?, ?) \
              USING TIMESTAMP ?",

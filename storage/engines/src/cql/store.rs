@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
@@ -22,7 +23,7 @@ use zajil_tasks::{SpawnBoxed as _, boxed};
 use super::shard::ShardProjection;
 use super::shared_requests::Urgency;
 use super::writer::{AppendCall, AppendReply, WaitingBytes, WriterMsg};
-use super::{CqlStore, intents, person_index, row_table};
+use super::{CqlStore, intents, read_view, row_table};
 use crate::projection::key::QueueKey;
 
 /// Additional time that a claim needs under high load, compared with an append. A claim may wait for
@@ -263,6 +264,28 @@ impl MessageLog for CqlStore {
         self.shared.loaded(instance.shard())?.silent_since(instance)
     }
 
+    async fn deferred_value(
+        &self,
+        shard: Shard,
+        keys: Vec<RowKey>,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
+        self.shared.check()?;
+        if let Some(open) = self.shared.live_group(shard) {
+            return Ok(open.deferred.first_of(&keys));
+        }
+        let shared = Arc::clone(&self.shared);
+        let view = self.run(async move { read_view::read_view(&shared, shard).await });
+        Ok(view.await?.deferred.first_of(&keys))
+    }
+
+    async fn write_deferred(&self, shard: Shard) -> Result<(), StoreError> {
+        let open = self.shared.serving(shard)?.open;
+        if open.deferred.is_empty() {
+            return Ok(());
+        }
+        open.flush().await
+    }
+
     async fn queued_chunks(
         &self,
         instance: InstanceId,
@@ -435,6 +458,10 @@ impl Store for CqlStore {
             .await
     }
 
+    fn on_upgraded(&self) {
+        self.shared.is_upgraded.store(true, Ordering::Release);
+    }
+
     async fn forget_recipient(
         &self,
         account: AccountId,
@@ -442,8 +469,8 @@ impl Store for CqlStore {
         until: Timestamp,
     ) -> Result<(), StoreError> {
         self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move { person_index::table::forget(&db, account, &recipient, until).await })
+        let shared = Arc::clone(&self.shared);
+        self.run(async move { shared.forget_person(account, &recipient, until).await })
             .await
     }
 

@@ -1,13 +1,15 @@
 //! Writer task of a group in the CQL store: commits all waiting appends of its shards together.
 //!
 //! A commit writes the appends to the log, reads the lease if they have claims or rows, writes the
-//! rows, applies the records to the projections, and replies to the callers.
+//! rows, applies the records to the projections, and replies to the callers. [`DeferredRows`] are
+//! left to the next flush.
 //!
 //! Only one commit runs at a time. If the outcome of a write is unknown, it is repeated until it
 //! succeeds. So the log has no gap before an acknowledged record, and the slower the database is,
 //! the more appends share a commit.
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use tokio::sync::{mpsc, oneshot};
@@ -17,7 +19,7 @@ use zajil_storage::{FeedKey, StoreError, Table, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all, try_join_some_at_a_time};
 
 use super::context::GroupContext;
-use super::group::OpenGroup;
+use super::group::{DeferredRows, OpenGroup};
 use super::group_log::{self, LogWrite, NewRecord};
 use super::replay::Appends;
 use super::row_table;
@@ -51,6 +53,10 @@ const LEAD_MICROS: i64 = 3_600_000_000;
 /// Maximum number of requests with rows that a commit has in progress. The writer waits for them,
 /// and 1,000 replies need about 700.
 const MAX_CONCURRENT_PUTS: usize = 32;
+
+/// Maximum size of the records of a commit that the writer applies itself, because waking a thread
+/// would cost more. They take about a millisecond, which does not endanger the renewal of the lease.
+const MAX_DIRECT_BYTES: u32 = 8 << 10;
 
 pub(super) enum WriterMsg {
     AppendCall(AppendCall),
@@ -181,8 +187,10 @@ async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<
         urgency,
     };
     let (appends, rows) = write_log(open, write, calls).await?;
+    let (deferred, rows): (_, Vec<_>) = rows.into_iter().partition(DeferredRows::include);
     // A seal cannot exclude a message that is sent, or rows that are in their table. So both wait
-    // until every later owner finds their records.
+    // until every later owner finds their records. Deferred rows only say what Meta has said, which
+    // stays true if their records are excluded.
     if !rows.is_empty() || calls.iter().any(AppendCall::is_claim) {
         open.confirm(urgency).await?;
     }
@@ -190,13 +198,15 @@ async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<
     // If the group was lost during the write, the next owner may have read the log before these
     // records were in it. In that case, they are ignored.
     open.context.lifetime.ensure_open()?;
+    open.deferred.add(write.at, deferred);
     let mut by_shard: BTreeMap<Shard, Appends> = BTreeMap::new();
     for (call, records) in calls.iter().zip(appends) {
         if !records.is_empty() {
             by_shard.entry(call.shard).or_default().push(records);
         }
     }
-    let apply = |(shard, appends)| apply(open, shard, appends, ttl);
+    let is_small = is_small(&by_shard);
+    let apply = |(shard, appends)| apply(open, shard, appends, ttl, is_small);
     let grown = try_join_all(by_shard.into_iter().map(apply)).await?;
     open.on_applied(calls.iter().map(|call| call.size.bytes).sum());
     // Only now does the log let readers pass the new records.
@@ -271,9 +281,13 @@ async fn apply(
     shard: Shard,
     appends: Appends,
     ttl: i32,
+    is_small: bool,
 ) -> Result<Vec<FeedKey>, StoreError> {
     let (shard, position) = (open.shard(shard).await?, open.log.next());
-    let applied = open.context.handle.spawn_blocking_boxed(move || {
+    // A shard that has just needed the database probably needs it again. On a thread of its own,
+    // it does not delay the other shards of the commit.
+    let is_quick = !shard.projection.kv().take_has_read() && is_small;
+    let apply = move || {
         let mut grown = Vec::new();
         for records in appends {
             for record in &records {
@@ -283,8 +297,26 @@ async fn apply(
         }
         shard.projection.advance(position);
         Ok(grown)
-    });
+    };
+    if is_quick {
+        // Like the panic of a thread, this has to end the group, or it would stay without a writer.
+        return catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Err(StoreError::Closed));
+    }
+    let applied = open.context.handle.spawn_blocking_boxed(apply);
     applied.await.unwrap_or(Err(StoreError::Closed))
+}
+
+/// Cancels and retention have small records, but can change many messages.
+fn is_small(commit: &BTreeMap<Shard, Appends>) -> bool {
+    let mut bytes = 0;
+    commit.values().flatten().flatten().all(|positioned| {
+        bytes += positioned.len;
+        bytes <= MAX_DIRECT_BYTES
+            && matches!(
+                positioned.record,
+                Record::Accept(_) | Record::Outcomes(_) | Record::Events(..)
+            )
+    })
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use zajil_storage::{Condition, RowKey, RowWrite, Table, idempotency};
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
 /// added.
-pub(crate) const UNCONDITIONAL_TABLES: [Table; 18] = [
+pub(crate) const UNCONDITIONAL_TABLES: [Table; 19] = [
     Table::Checkpoints,
     Table::Audit,
     Table::RefusedRows,
@@ -23,6 +23,7 @@ pub(crate) const UNCONDITIONAL_TABLES: [Table; 18] = [
     Table::DeviceRows,
     Table::Places,
     Table::StatusBodies,
+    Table::SentIds,
 ];
 
 /// Whether a row is written without compare-and-set.

@@ -13,6 +13,7 @@ use zajil_tests::wait::{await_with_progress, seconds};
 
 use super::campaigns::{MARKETING_CAP, TEMPLATE};
 use super::ledger::{Checked, Ledger, Stop};
+use super::quotes;
 use super::setup::{Journey, NODES, PACE, PATIENCE};
 use super::snapshot::Snapshot;
 
@@ -41,6 +42,8 @@ pub(super) async fn run(journey: &mut Journey) -> Result<Snapshot> {
     count_equals_contacted_people(journey, &snapshot).await;
     nothing_follows_a_stop(journey, &snapshot)?;
     every_node_knows_every_stop(journey).await?;
+    quotes::remember_newest(journey, &snapshot)?;
+    quotes::messages_are_found_by_metas_id(journey).await?;
     let replies = replies_are_stored_once(journey).await;
     webhook_gets_every_event(journey, &snapshot, replies).await;
     only_the_cap_and_stops_prevent_messages(journey, &snapshot)?;

@@ -9,6 +9,8 @@ use std::ops::Range;
 use zajil_tests::clock::wall_micros;
 use zajil_tests::load::phone_number;
 
+use super::quotes::Quotable;
+
 /// Index of the first recipient of the work of a phase, above those of the campaigns.
 const FIRST_WORK_RECIPIENT: u32 = 100_000;
 
@@ -24,6 +26,8 @@ pub(super) struct Ledger {
     /// Texts that people have written, apart from STOP. Each is unique.
     pub(super) replies: Vec<String>,
     pub(super) stops: Vec<Stop>,
+    /// Some messages of each phase, by their ids.
+    pub(super) quotable: BTreeMap<u64, Quotable>,
     /// Periods in which an owner was away without having handed over its shards.
     pub(super) outages: Vec<Range<i64>>,
     /// When frozen nodes were resumed.

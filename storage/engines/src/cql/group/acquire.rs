@@ -16,7 +16,7 @@ use zajil_model::shard_group::ShardGroup;
 use zajil_storage::{ShardOpened, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all};
 
-use super::{LazyShard, OpenGroup, earlier};
+use super::{DeferredRows, LazyShard, OpenGroup, earlier};
 use crate::cql::context::{GroupContext, OpenContext};
 use crate::cql::group_head::{self, AcquiredHead, GroupHead, HeadWriter, ShardSummary};
 use crate::cql::log_clock::{LogClock, hour, last_before};
@@ -80,8 +80,10 @@ impl OpenGroup {
         // machine was set back.
         let last = previous.log_ceiling.max(last_before(head.flushed_to));
         let written_to = tail.iter().map(|record| record.lsn + 1).max();
+        let (shards, deferred) = node.load_shards(&context, &head, tail).await?;
         let open = Self {
-            shards: node.load_shards(&context, &head, tail).await?,
+            shards,
+            deferred,
             context,
             epoch,
             head_writer,
@@ -161,7 +163,7 @@ impl OpenContext {
         context: &GroupContext,
         head: &GroupHead,
         tail: Vec<LogRecord>,
-    ) -> Result<Vec<LazyShard>, StoreError> {
+    ) -> Result<(Vec<LazyShard>, DeferredRows), StoreError> {
         // Not on the threads of the store, which also renew the lease.
         let decoded = self.handle.spawn_blocking_boxed(move || Replay::of(&tail));
         let mut replay = decoded.await.unwrap_or(Err(StoreError::Closed))?;
@@ -181,6 +183,6 @@ impl OpenContext {
             metrics::cql_replayed(replayed);
             tracing::info!(group = %context.group, appends = replayed, "the log was replayed");
         }
-        Ok(shards)
+        Ok((shards, replay.deferred))
     }
 }

@@ -1,7 +1,8 @@
 //! Flush of a group: one conditional write commits the changes of all its shards.
 //!
 //! Each changed shard collects its changes on a thread of its own, because that may need reads. It
-//! then waits for the commit, and writes its changes to the table.
+//! then waits for the commit, and writes its changes to the table. The deferred rows are written
+//! before the commit, because no replay finds them afterwards.
 
 use std::ops::BitOr;
 use std::sync::Arc;
@@ -128,6 +129,7 @@ impl OpenGroup {
         if is_idle && self.is_log_flushed(&self.head_writer.current().await) {
             return Ok(());
         }
+        self.deferred.write(&self.context).await?;
         let (mut collected, mut threads) = (Vec::new(), Vec::new());
         for (changes, thread) in collecting {
             let Ok(changes) = changes.await else {

@@ -8,9 +8,9 @@ use zajil_model::id::MessageId;
 use super::table::{IndexEntry, entries_of};
 use crate::projection::Positioned;
 
-/// Maximum number of entries in memory: two seconds of the fastest number, in 80 KiB. Those of a
+/// Maximum number of entries in memory: four seconds of the fastest number, in 160 KiB. Those of a
 /// larger upload are read from the log.
-const MAX_RECENT: usize = 2_048;
+pub(super) const MAX_RECENT: usize = 4_096;
 
 #[derive(Debug)]
 pub(in crate::cql) struct Backlog {

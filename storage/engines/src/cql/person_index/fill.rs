@@ -1,6 +1,7 @@
 //! Writes the backlogs of this node's shards to the index of people.
 
 use std::ops::ControlFlow;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -9,63 +10,86 @@ use zajil_model::id::{SHARD_BITS, TICKS_PER_BUCKET, Tick};
 use zajil_storage::{StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
+use super::backlog::MAX_RECENT;
 use super::table::{self, IndexEntry, entries_of};
 use crate::codec;
 use crate::cql::CqlInner;
 use crate::cql::log_clock::hour;
 use crate::cql::shard::OpenShard;
 
-/// Time in which entries gather, so that those of slow shards share their requests.
+/// Interval between checks whether there is something to write.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Positions are stored after this many pauses. The next owner repeats the work of that time.
-const PAUSES_PER_POSITION: u32 = 30;
+/// Entries gather for this many pauses, so that they share partitions. The positions are stored
+/// with them, and the next owner repeats the work since then.
+const PAUSES_PER_WRITE: u32 = 60;
+
+/// Number of entries that are written without waiting for more: eight for each partition of a week.
+const ENOUGH_ENTRIES: usize = 32_768;
 
 /// Number of log records in a step: at most 8 MiB of chunks.
 const STEP_RECORDS: usize = 128;
 
-/// Number of shards whose gaps are filled at once, with one request each. Sending matters more.
+/// Number of shards whose gaps are read at once, with one request each. Sending matters more.
 const CONCURRENT_STEPS: usize = 2;
 
+/// Entries from the gap of a shard, and the position at which the gap begins once they are written.
+struct Step {
+    open: Arc<OpenShard>,
+    entries: Vec<IndexEntry>,
+    next: u64,
+}
+
 pub(in crate::cql) async fn follow_logs(weak: Weak<CqlInner>) {
-    for round in (1..=PAUSES_PER_POSITION).cycle() {
+    for round in (1..=PAUSES_PER_WRITE).cycle() {
         tokio::time::sleep(PAUSE).await;
         let Some(shared) = weak.upgrade() else { return };
-        let written = write_recent(&shared).await;
-        if round == PAUSES_PER_POSITION
-            && let Err(error) = written.and(store_positions(&shared).await)
-        {
-            tracing::warn!(%error, "the index of people is behind; retrying");
+        if round == PAUSES_PER_WRITE {
+            let written = write_recent(&shared).await;
+            if let Err(error) = written.and(store_positions(&shared).await) {
+                tracing::warn!(%error, "the index of people is behind; retrying");
+            }
+        } else if has_enough_recent(&shared) {
+            // If the failure lasts, the last round reports it.
+            write_recent(&shared).await.ok();
         }
     }
 }
 
 pub(in crate::cql) async fn fill_gaps(weak: Weak<CqlInner>) {
     let mut has_warned = false;
-    while let Some(mut shards) = weak.upgrade().map(|shared| shared.live_shards()) {
+    while let Some(shared) = weak.upgrade() {
+        let mut shards = shared.live_shards();
         shards.retain(|open| !open.unindexed.lock().gap.is_empty());
         metrics::cql_person_backlog(shards.iter().map(|open| gap_time(open)).sum());
-        let steps = Vec::from_iter(shards.into_iter().map(fill_step));
-        let steps: Vec<_> = stream::iter(steps)
-            .buffer_unordered(CONCURRENT_STEPS)
-            .collect()
-            .await;
-        let error = steps.iter().find_map(|step| step.as_ref().err());
-        if let Some(error) = error.filter(|_| !has_warned) {
+        let count = shards.len();
+        let errors = shorten_gaps(&shared, shards).await;
+        drop(shared);
+        if let Some(error) = errors.first().filter(|_| !has_warned) {
             tracing::warn!(%error, "cannot add older messages to the index of people; retrying");
         }
-        has_warned = error.is_some();
-        if steps.iter().all(Result::is_err) {
+        has_warned = !errors.is_empty();
+        if errors.len() == count {
             tokio::time::sleep(PAUSE).await;
         }
     }
 }
 
+/// Whether many entries wait, or one shard would soon drop its own and read them from the log.
+fn has_enough_recent(shared: &CqlInner) -> bool {
+    let mut all = 0;
+    shared.live_shards().iter().any(|open| {
+        let own = open.unindexed.lock().recent.len();
+        all += own;
+        own >= MAX_RECENT / 2 || all >= ENOUGH_ENTRIES
+    })
+}
+
 pub(super) async fn write_recent(shared: &CqlInner) -> Result<(), StoreError> {
-    let (mut rows, mut ends) = (Vec::new(), Vec::new());
+    let (mut entries, mut ends) = (Vec::new(), Vec::new());
     for open in shared.live_shards() {
         let backlog = open.unindexed.lock();
-        rows.extend(backlog.recent.iter().map(IndexEntry::row));
+        entries.extend(&backlog.recent);
         ends.extend(
             backlog
                 .recent
@@ -73,7 +97,7 @@ pub(super) async fn write_recent(shared: &CqlInner) -> Result<(), StoreError> {
                 .map(|last| (Arc::clone(&open), last.lsn)),
         );
     }
-    table::put(&shared.db, &rows).await?;
+    put_entries(shared, &entries).await?;
     for (open, last) in ends {
         let recent = &mut open.unindexed.lock().recent;
         recent.retain(|entry| entry.lsn > last);
@@ -103,25 +127,68 @@ pub(super) async fn store_positions(shared: &CqlInner) -> Result<(), StoreError>
     Ok(())
 }
 
-/// Shortens the gap of a shard. Only one call for a shard may run at a time.
-pub(super) async fn fill_step(open: Arc<OpenShard>) -> Result<(), StoreError> {
+/// Takes one step in the gap of each shard, and writes the entries of many shards together. Returns
+/// an error for each shard that has failed. Only one call may run at a time.
+pub(super) async fn shorten_gaps(
+    shared: &CqlInner,
+    shards: Vec<Arc<OpenShard>>,
+) -> Vec<StoreError> {
+    let mut reads = stream::iter(Vec::from_iter(shards.into_iter().map(read_step)))
+        .buffer_unordered(CONCURRENT_STEPS);
+    let (mut errors, mut entries, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+    loop {
+        let read = reads.next().await;
+        let is_last = read.is_none();
+        match read {
+            Some(Ok(step)) => {
+                entries.extend(step.entries);
+                ends.push((step.open, step.next));
+            }
+            Some(Err(error)) => errors.push(error),
+            None => {}
+        }
+        if is_last || entries.len() >= ENOUGH_ENTRIES {
+            let written = put_entries(shared, &std::mem::take(&mut entries)).await;
+            for (open, next) in ends.drain(..) {
+                match &written {
+                    Ok(()) => open.unindexed.lock().gap.start = next,
+                    Err(error) => errors.push(error.clone()),
+                }
+            }
+        }
+        if is_last {
+            return errors;
+        }
+    }
+}
+
+async fn put_entries(shared: &CqlInner, entries: &[IndexEntry]) -> Result<(), StoreError> {
+    let is_upgraded = shared.is_upgraded.load(Ordering::Acquire);
+    table::put_entries(&shared.db, entries, is_upgraded).await
+}
+
+async fn read_step(open: Arc<OpenShard>) -> Result<Step, StoreError> {
     let (db, shard) = (&open.context.db, open.context.shard);
     let gap = open.unindexed.lock().gap.clone();
-    let next = if open.unindexed.lock().stored.is_some() {
-        index_records(&open, gap.start.max(open.projection.first_chunk())).await?
+    let (entries, next) = if open.unindexed.lock().stored.is_some() {
+        read_entries(&open, gap.start.max(open.projection.first_chunk())).await?
     } else {
         let stored = table::position(db, shard).await?;
         open.unindexed.lock().stored = Some(stored);
-        stored
+        (Vec::new(), stored)
     };
-    // The gap may have grown meanwhile, by records that the read did not see.
-    open.unindexed.lock().gap.start = next.max(gap.start).min(gap.end);
-    Ok(())
+    // The gap may grow meanwhile, by records that the read did not see.
+    let next = next.max(gap.start).min(gap.end);
+    Ok(Step {
+        open,
+        entries,
+        next,
+    })
 }
 
-/// Returns the position at which to continue. Records that a seal has made void are indexed, too:
-/// a search checks each id.
-async fn index_records(open: &OpenShard, from: u64) -> Result<u64, StoreError> {
+/// Also returns the position at which to continue. Records that a seal has made void are indexed,
+/// too: a search checks each id.
+async fn read_entries(open: &OpenShard, from: u64) -> Result<(Vec<IndexEntry>, u64), StoreError> {
     let (db, mut records) = (&open.context.db, Vec::new());
     let mut next = (u64::from(hour(from) + 1) * TICKS_PER_BUCKET) << SHARD_BITS;
     let visit = |(lsn, ttl, payload): (i64, Option<i32>, Vec<u8>)| {
@@ -146,16 +213,15 @@ async fn index_records(open: &OpenShard, from: u64) -> Result<u64, StoreError> {
     );
     read.await.map_err(|failed| failed.of("read the log"))?;
     // Not on the threads of the store, which also renew the lease.
-    let rows = open.context.handle.spawn_blocking_boxed(move || {
-        let mut rows = Vec::new();
+    let entries = open.context.handle.spawn_blocking_boxed(move || {
+        let mut entries = Vec::new();
         for (lsn, ttl, payload) in records {
             let (_, record) = codec::decode(&payload)?;
-            rows.extend(entries_of(lsn, &record, ttl).iter().map(IndexEntry::row));
+            entries.extend(entries_of(lsn, &record, ttl));
         }
-        Ok(rows)
+        Ok(entries)
     });
-    let rows = rows.await.unwrap_or(Err(StoreError::Closed))?;
-    table::put(db, &rows).await.map(|()| next)
+    Ok((entries.await.unwrap_or(Err(StoreError::Closed))?, next))
 }
 
 /// Counts at least a second, so that only a complete index shows none.

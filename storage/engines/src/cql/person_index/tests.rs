@@ -36,6 +36,12 @@ fn person(number: u64) -> Address {
 impl Owner {
     /// Takes the shards over, as after a crash.
     async fn of(keyspace: &TestKeyspace, numbers: u64) -> Self {
+        let owner = Self::before_upgrade(keyspace, numbers).await;
+        owner.store.on_upgraded();
+        owner
+    }
+
+    async fn before_upgrade(keyspace: &TestKeyspace, numbers: u64) -> Self {
         let store = keyspace.store().await;
         let instances = Vec::from_iter((1..=numbers).filter_map(InstanceId::new));
         for some in instances.chunks(16) {
@@ -79,7 +85,8 @@ impl Owner {
         let (shared, mut steps) = (&self.store.shared, 0);
         for open in shared.live_shards() {
             while !open.unindexed.lock().gap.is_empty() {
-                fill::fill_step(Arc::clone(&open)).await.unwrap();
+                let errors = fill::shorten_gaps(shared, vec![Arc::clone(&open)]).await;
+                assert_eq!(errors, []);
                 steps += 1;
             }
         }
@@ -106,7 +113,8 @@ fn check_search(numbers: u64) {
         }
         let before = writer.requests();
         fill::write_recent(&writer.store.shared).await.unwrap();
-        assert_eq!(writer.requests() - before, 13 * numbers / 10);
+        let requests = writer.requests() - before;
+        assert!(requests <= 1 + 13 * numbers / 10, "{requests}");
         writer.index().await;
         writer.store.close().await.unwrap();
         let reader = Owner::of(&keyspace, numbers).await;
@@ -139,12 +147,12 @@ async fn check_filling(keyspace: &TestKeyspace) {
     assert_eq!(earlier.find(0).await, ids, "from memory");
     earlier.store.close().await.unwrap();
 
-    let crashing = Owner::of(keyspace, 1).await;
+    // Its entries have the form of version 0.7, and those of the next owner have the new one.
+    let crashing = Owner::before_upgrade(keyspace, 1).await;
     for _ in 0..3 {
         assert_eq!(crashing.find(0).await, ids, "from the shard");
-        fill::fill_step(crashing.store.shared.live_shards().remove(0))
-            .await
-            .unwrap();
+        let shared = &crashing.store.shared;
+        assert_eq!(fill::shorten_gaps(shared, shared.live_shards()).await, []);
     }
     ids.insert(0, crashing.send(0, START + HOUR * 4, 0..1).await);
     fill::store_positions(&crashing.store.shared).await.unwrap();
@@ -158,7 +166,7 @@ async fn check_filling(keyspace: &TestKeyspace) {
     );
     assert_eq!(owner.find(0).await, ids, "from the index");
 
-    for number in 1..=9 {
+    for number in 1..=17 {
         let at = START + HOUR * 4 + Duration::from_secs(number);
         ids.insert(0, owner.send(0, at, 0..256).await);
     }
@@ -186,7 +194,7 @@ async fn check_deletion(keyspace: &TestKeyspace) {
     owner.index().await;
 
     assert_eq!(owner.find(0).await, [later]);
-    assert_eq!(owner.find(1).await.len(), 10);
+    assert_eq!(owner.find(1).await.len(), 18);
     let query = "SELECT TTL(value) FROM kv WHERE shard = -1 ALLOW FILTERING";
     let lives = keyspace
         .db
@@ -220,12 +228,53 @@ async fn check_deletion(keyspace: &TestKeyspace) {
     }
 }
 
-/// Both share a keyspace, which takes seconds to create.
+/// The entries are older than the retention, as after it was shortened.
+async fn check_deletion_of_old_weeks(keyspace: &TestKeyspace) {
+    let (owner, at) = (Owner::of(keyspace, 2).await, START - WEEK * 30);
+    let old = owner.send(1, at, 300..301).await;
+    owner.index().await;
+    assert_eq!(owner.find(300).await, [old]);
+
+    let erased = owner.store.forget_recipient(account(), person(300), START);
+    erased.await.unwrap();
+
+    assert_eq!(owner.find(300).await, []);
+}
+
+/// No shard has enough entries to share partitions, but all together have.
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn entries_of_all_shards_share_their_requests() {
+    const NUMBERS: u64 = 64;
+    TestKeyspace::with(async |keyspace| {
+        let (crashing, mut first) = (Owner::of(&keyspace, NUMBERS).await, None);
+        for place in 0..NUMBERS {
+            let id = crashing.send(place as usize, START, place * 256..(place + 1) * 256);
+            first.get_or_insert(id.await);
+        }
+        drop(crashing);
+        let owner = Owner::of(&keyspace, NUMBERS).await;
+        let (shared, before) = (&owner.store.shared, owner.requests());
+
+        // The first step reads the positions, and the second one the log.
+        for _ in 0..2 {
+            assert_eq!(fill::shorten_gaps(shared, shared.live_shards()).await, []);
+        }
+
+        let writes = owner.requests() - before - 2 * NUMBERS;
+        assert!((400..450).contains(&writes), "{writes} for 16,384 entries");
+        owner.index().await;
+        assert_eq!(owner.find(0).await, Vec::from_iter(first));
+    });
+}
+
+/// All share a keyspace, which takes seconds to create.
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
 fn messages_are_found_until_they_are_erased() {
     TestKeyspace::with(async |keyspace| {
         check_filling(&keyspace).await;
         check_deletion(&keyspace).await;
+        check_deletion_of_old_weeks(&keyspace).await;
     });
 }

@@ -14,7 +14,7 @@ use crate::cql::statements::PAGE_ROWS;
 use crate::intents::{StoredRow, visible_value};
 
 /// ScyllaDB refuses a request with more than 100 partitions, and a large one is slow.
-const MAX_PARTITIONS: usize = 48;
+pub(in crate::cql) const MAX_READ_PARTITIONS: usize = 48;
 
 /// ScyllaDB refuses more by default (`max_clustering_key_restrictions_per_query`).
 const MAX_SORT_KEYS: usize = 100;
@@ -73,7 +73,7 @@ impl Request<'_> {
             with(&self.sorts, &key.sort),
         );
         key.table == self.first.table
-            && partitions <= MAX_PARTITIONS
+            && partitions <= MAX_READ_PARTITIONS
             && sorts <= MAX_SORT_KEYS
             && partitions * sorts <= PAGE_ROWS as usize
     }

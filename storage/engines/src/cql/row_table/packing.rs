@@ -18,18 +18,27 @@ pub(in crate::cql) const ROW_OVERHEAD: usize = 48;
 pub(in crate::cql) type PlainWrite<'a> = (&'a RowKey, Option<&'a [u8]>);
 
 /// Divides rows that are sorted by table and partition.
-pub(in crate::cql) fn pack<'a, 'b>(rows: &'a [PlainWrite<'b>]) -> Vec<&'a [PlainWrite<'b>]> {
-    let (mut requests, mut begin, mut end) = (Vec::new(), 0, 0);
-    let (mut partitions, mut bytes) = (0, 0);
-    for partition in rows.chunk_by(is_same_partition) {
-        let size: usize = partition.iter().map(size_of_write).sum();
-        if partitions == MAX_PARTITIONS || (partitions > 0 && bytes + size > MAX_SHARED_BYTES) {
-            requests.push(&rows[begin..end]);
-            (begin, partitions, bytes) = (end, 0, 0);
+pub(in crate::cql) fn pack<'a, 'b>(mut rows: &'a [PlainWrite<'b>]) -> Vec<&'a [PlainWrite<'b>]> {
+    let size = |rows: &[PlainWrite<'_>]| (rows.len(), rows.iter().map(size_of_write).sum());
+    let counts = pack_sizes(rows.chunk_by(is_same_partition).map(size).collect());
+    let take = |count| rows.split_off(..count);
+    counts.into_iter().filter_map(take).collect()
+}
+
+/// Takes the rows and the bytes of each partition. Returns the number of rows in each request.
+pub(in crate::cql) fn pack_sizes(sizes: Vec<(usize, usize)>) -> Vec<usize> {
+    let (mut requests, mut partitions, mut bytes) = (Vec::new(), 0, 0);
+    for (rows, size) in sizes {
+        match requests.last_mut() {
+            Some(last) if partitions < MAX_PARTITIONS && bytes + size <= MAX_SHARED_BYTES => {
+                (*last, partitions, bytes) = (*last + rows, partitions + 1, bytes + size);
+            }
+            _ => {
+                requests.push(rows);
+                (partitions, bytes) = (1, size);
+            }
         }
-        (end, partitions, bytes) = (end + partition.len(), partitions + 1, bytes + size);
     }
-    requests.extend((partitions > 0).then(|| &rows[begin..end]));
     requests
 }
 

@@ -4,14 +4,17 @@ use futures_util::FutureExt as _;
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::lease::shard::ShardOwner;
 use zajil_model::lease::{Incarnation, LeaseRow, NodeId};
+use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_storage::{
-    Append, Entry, MessageLog as _, OwnLease, RowKey, RowStore as _, RowWrite, Table,
+    Append, Entry, MessageLog as _, MessageQueries as _, OwnLease, RowKey, RowStore as _, RowWrite,
+    Store as _, Table,
 };
 use zajil_tasks::join_all;
 
 use super::*;
 use crate::cql::CqlStore;
-use crate::cql::testing::{TestKeyspace, append, open, requests, whole};
+use crate::cql::testing::{TestKeyspace, accept, append, open, requests, whole};
+use crate::projection::testing::START;
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
@@ -34,6 +37,36 @@ fn commit_fails_if_its_group_is_lost_meanwhile() {
 
         assert_eq!(written.await, Err(StoreError::NotOpen(shard)));
         assert_eq!(open.applied(shard), 0);
+    });
+}
+
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn writer_can_read_for_a_record_that_it_applies_itself() {
+    TestKeyspace::with(async |keyspace| {
+        let (earlier, shard) = (keyspace.store().await, whole(0).first());
+        open(&earlier, whole(0)).await;
+        let id = accept(&earlier, shard, 0).await;
+        let outcome = |event| {
+            vec![Entry::Outcomes(vec![Outcome {
+                id,
+                at: START,
+                event,
+            }])]
+        };
+        let sent = append(&earlier, shard, outcome(MessageEvent::Acked));
+        sent.await.unwrap();
+        earlier.close().await.unwrap();
+        let store = keyspace.store().await;
+        let loaded = open(&store, whole(0)).await.shard(shard).await.unwrap();
+        assert!(loaded.projection.kv().take_has_read());
+
+        let read = append(&store, shard, outcome(MessageEvent::Read));
+        read.await.unwrap();
+
+        assert!(loaded.projection.kv().take_has_read());
+        let message = store.message(id).await.unwrap().unwrap();
+        assert_eq!(message.state.status, Status::Read);
     });
 }
 

@@ -19,7 +19,7 @@ use zajil_tests::program::Program;
 use zajil_tests::wait::seconds;
 use zajil_tests::{Customer, Node, cloud_api};
 
-use crate::cluster::ZAJIL_SUBCOMMAND;
+use crate::cluster::OWN_PROGRAM;
 use crate::graph::{self, Graph};
 
 /// Time limit for the response to a list of recipients.
@@ -41,8 +41,7 @@ impl CloudNode {
         numbers: usize,
         rate: u32,
     ) -> Result<Self> {
-        let program = Program::CurrentExecutable(ZAJIL_SUBCOMMAND);
-        Self::start_as(program, folder, graph, numbers, rate).await
+        Self::start_as(OWN_PROGRAM, folder, graph, numbers, rate).await
     }
 
     pub(crate) async fn start_as(

@@ -32,6 +32,8 @@ use cpu_usage::ClusterCpuUsage;
 /// The hidden subcommand that makes this executable behave like `zajil`.
 pub(crate) const ZAJIL_SUBCOMMAND: &str = "zajil";
 
+pub(crate) const OWN_PROGRAM: Program = Program::CurrentExecutable(ZAJIL_SUBCOMMAND);
+
 /// Time limit for the start of all nodes, until their shards are balanced.
 const START_TIMEOUT: Duration = Duration::from_secs(240);
 
@@ -59,23 +61,18 @@ pub(crate) type RequestCounts = BTreeMap<String, f64>;
 impl Cluster {
     /// Starts this many nodes and waits until each owns its share of the shards.
     pub(crate) async fn start(count: u8) -> Result<Self> {
-        Self::start_on(Server::start().await?, ClusterBuilder::new(), count).await
+        let builder = ClusterBuilder::new().run_as(OWN_PROGRAM).nodes(count);
+        Self::start_on(Server::start().await?, builder).await
     }
 
-    /// Like [`Self::start`], with this database and the settings of a builder.
-    pub(crate) async fn start_on(
-        server: Server,
-        builder: ClusterBuilder,
-        count: u8,
-    ) -> Result<Self> {
+    /// Like [`Self::start`], with this database and the program and the nodes of a builder.
+    pub(crate) async fn start_on(server: Server, builder: ClusterBuilder) -> Result<Self> {
         let (min, max) = LATENCY_MS;
         let start = builder
-            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
-            .nodes(count)
             .paces(Vec::new())
             .script(json!({ "latency": { "min_ms": min, "max_ms": max } }))
             .start_on(server.cql.clone(), "bench");
-        let name = format!("start {count} nodes and balance their shards");
+        let name = "start the nodes and balance their shards";
         let nodes = step(name, START_TIMEOUT, start).await?;
         Ok(Self { nodes, server })
     }
@@ -150,12 +147,14 @@ impl Cluster {
 
     /// Returns the CPU time of all running nodes since their start.
     pub(crate) fn cpu(&self) -> Result<Duration> {
-        let mut all = Duration::ZERO;
-        for node in self.nodes.running() {
-            let process = self.nodes.node(node).process();
-            all += cpu_of(process.context("a running node has a process")?.pid())?;
-        }
-        Ok(all)
+        self.processes()?.into_iter().map(cpu_of).sum()
+    }
+
+    /// Returns the process ids of the running nodes.
+    pub(crate) fn processes(&self) -> Result<Vec<u32>> {
+        let pid = |node| Some(self.nodes.node(node).process()?.pid());
+        let all: Option<_> = self.nodes.running().into_iter().map(pid).collect();
+        all.context("a running node has a process")
     }
 
     /// Returns the number of messages by status.

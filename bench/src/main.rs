@@ -60,7 +60,7 @@ struct Arguments {
     /// `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
     #[arg(long)]
     rows: Option<u32>,
-    /// Number of instances in `report`, and in the benchmarks whose names begin with `cql_`.
+    /// Number of instances in `report`, `campaign_rate` and the benchmarks whose names begin with `cql_`.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     numbers: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.

@@ -7,6 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 
+mod switches;
+
+pub(crate) use switches::ContextSwitches;
+
 /// Resolution of CPU times in `/proc`.
 const TICK: Duration = Duration::from_millis(10);
 

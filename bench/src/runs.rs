@@ -110,6 +110,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(campaign::webhook(run)),
     },
     Benchmark {
+        name: "campaign_rate",
+        what: "the highest rate of a campaign on one node with its embedded store",
+        run: |run| Box::pin(campaign::highest_rate::run(run)),
+    },
+    Benchmark {
         name: "webhook_delivery",
         what: "5,000 events a second to 1,000 webhooks: delay, and CPU beside a bare client",
         run: |run| Box::pin(webhooks::delivery(run)),
@@ -141,6 +146,16 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_campaign",
         what: "a campaign over 10 and 1,000 numbers on three nodes: CQL requests and CPU",
         run: |run| Box::pin(cql::many_numbers::campaign(run)),
+    },
+    Benchmark {
+        name: "cql_cost",
+        what: "a message on three nodes, beside the embedded store and the previous version",
+        run: |run| Box::pin(cql::many_numbers::cost::run(run)),
+    },
+    Benchmark {
+        name: "cql_scale",
+        what: "the same load for each node, on one, three and six nodes: how each cost grows",
+        run: |run| Box::pin(cql::many_numbers::scale::run(run)),
     },
     Benchmark {
         name: "cql_rate",

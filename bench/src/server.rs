@@ -43,6 +43,14 @@ impl Server {
         })
     }
 
+    /// See [`CqlServer::busiest_partition`]. Returns `None` for a server that this run has not started.
+    pub(crate) async fn busiest_partition(&self, seconds: u32) -> Result<Option<(String, u64)>> {
+        match &self.own {
+            Some(own) => own.busiest_partition(seconds).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
     /// Returns the process ids of the servers that were started for this run.
     pub(crate) fn processes(&self) -> Result<Vec<u32>> {
         let own = self.own.as_ref();

@@ -20,6 +20,7 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
 mod floor;
+pub(super) mod highest_rate;
 
 /// Statuses of each message: `sent`, `delivered` and `read`.
 const STATUSES: u64 = 3;
@@ -235,6 +236,18 @@ pub(super) async fn await_quiet(process: u32) -> Result<u64> {
     }
 }
 
+/// Waits until a sender has confirmed every status of this many messages since its start.
+pub(super) async fn await_statuses(graph: &Graph, messages: u32) -> Result<Counts> {
+    let all = STATUSES * u64::from(messages);
+    await_with_progress("all statuses arrive", STALL_TIMEOUT, async || {
+        match graph.counts().await {
+            Ok(counts) if counts.events < all => Err(counts.events),
+            counts => Ok(counts),
+        }
+    })
+    .await
+}
+
 impl Campaign {
     fn new(run: &BenchOptions, numbers: usize, rate: u32) -> Self {
         Self {
@@ -247,18 +260,11 @@ impl Campaign {
     /// Waits until the sender has confirmed every status, and posted it to the receiver. The waiting
     /// costs the sender nothing.
     async fn await_statuses(self, graph: &Graph, receiver: Option<Receivers>) -> Result<Counts> {
-        let all = STATUSES * u64::from(self.messages);
         // Only `read` is certain: a status that another has overtaken causes no event.
         if let Some(mut receiver) = receiver {
             receiver.await_read(self.messages).await?;
         }
-        await_with_progress("all statuses arrive", STALL_TIMEOUT, async || {
-            match graph.counts().await {
-                Ok(counts) if counts.events < all => Err(counts.events),
-                counts => Ok(counts),
-            }
-        })
-        .await
+        await_statuses(graph, self.messages).await
     }
 
     fn sent(self, took: Duration, cpu: Duration, counts: Counts) -> Sent {

@@ -13,7 +13,7 @@ use zajil_tests::wait::{millis, seconds};
 use super::campaign::{TEMPLATE, await_quiet};
 use super::contacts::import;
 use crate::cloud_node::CloudNode;
-use crate::cluster::ZAJIL_SUBCOMMAND;
+use crate::cluster::OWN_PROGRAM;
 use crate::graph::Graph;
 use crate::measure::{cpu_of, each, now};
 use crate::result::{BenchResult, Goal};
@@ -34,7 +34,7 @@ struct Waits {
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let rows = run.rows.unwrap_or(run.count(200_000, 3_000));
-    let own = press(&run, Program::CurrentExecutable(ZAJIL_SUBCOMMAND), rows).await?;
+    let own = press(&run, OWN_PROGRAM, rows).await?;
     // Only a build with the same profile is a fair baseline, so it must be named.
     let previous = match previous_version::path_if_named() {
         Some(_) => Some(press(&run, Program::Previous, rows).await?),

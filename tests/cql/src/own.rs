@@ -256,6 +256,28 @@ impl CqlServer {
         nodes.map(process).collect()
     }
 
+    /// Watches a single [fast](Plan::fast) node for some seconds. Returns the table of the partition
+    /// that was read or written most often, and how often. The tables of the system do not count.
+    ///
+    /// # Errors
+    /// The script fails, or nothing was read or written.
+    pub async fn busiest_partition(&self, seconds: u32) -> Result<(String, u64)> {
+        let (folder, seconds) = (self.folder.path(), seconds.to_string());
+        let report = script(&["busiest", "--dir", folder, "--seconds", &seconds]).await?;
+        // A line has the keyspace and the table, the key, the count, and the error of the count.
+        let read = |line: &str| {
+            let mut words = line.split_whitespace();
+            let (keyspace, table) = words.next()?.split_once('.')?;
+            let count: u64 = words.nth_back(1)?.parse().ok()?;
+            (!keyspace.starts_with("system")).then(|| (table.to_owned(), count))
+        };
+        let busiest = report
+            .lines()
+            .filter_map(read)
+            .max_by_key(|(_, count)| *count);
+        busiest.with_context(|| format!("the report names no partition: {report}"))
+    }
+
     async fn run_command(&self, what: &str, node: u8) -> Result<()> {
         let node = node.to_string();
         script(&[what, "--dir", self.folder.path(), "--node", &node])

@@ -16,7 +16,7 @@ use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use super::NODES;
 use super::requests::{DatabaseRequests, FLUSHED, count_during, count_for};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, OWN_PROGRAM};
 use crate::graph::{self, Graph};
 use crate::measure::{cpu_of, each};
 use crate::progress::{LOAD_MARGIN, step};
@@ -25,10 +25,13 @@ use crate::runs::{BenchOptions, print_result};
 use crate::server::Server;
 
 pub(in crate::runs) mod contacts;
+pub(in crate::runs) mod cost;
 pub(in crate::runs) mod import;
 pub(in crate::runs) mod limits;
 pub(in crate::runs) mod rate;
 pub(in crate::runs) mod reply;
+mod rounds;
+pub(in crate::runs) mod scale;
 pub(in crate::runs) mod slow_database;
 
 /// A marketing template of the simulator.
@@ -136,17 +139,30 @@ impl Sender {
             ..graph::limits()
         };
         graph.change_script(json!({ "limits": limits })).await?;
+        let builder = builder.run_as(OWN_PROGRAM).nodes(3);
+        Self::with(server, builder, graph, folder, numbers, 80.0).await
+    }
+
+    /// Starts the nodes of a builder, whose numbers may each send `pace` messages a second.
+    async fn with(
+        server: Server,
+        builder: ClusterBuilder,
+        graph: Graph,
+        folder: TempDir,
+        numbers: u32,
+        pace: f64,
+    ) -> Result<Self> {
         let keys = folder.path().join("secrets.key");
         std::fs::write(&keys, SecretKeys::file_text([7; KEY_BYTES]))
             .context("cannot store a key")?;
         let builder = builder
             .with("cloud.base_url", format!("http://{}", graph.address))
             .with("secrets.keys", keys.to_string_lossy());
-        let mut cluster = Cluster::start_on(server, builder, 3).await?;
+        let mut cluster = Cluster::start_on(server, builder).await?;
         let creating = async {
             many::create_instances(
                 &mut cluster.nodes,
-                &vec![Pace::new(80.0, 8); numbers as usize],
+                &vec![Pace::new(pace, (pace / 10.0) as u32); numbers as usize],
             )
             .await;
             Ok(())
@@ -174,7 +190,7 @@ impl Sender {
             sleep(FLUSHED).await;
             Ok(())
         });
-        count_during(&self.cluster, &NODES, sending).await
+        count_during(&self.cluster, &self.cluster.nodes.running(), sending).await
     }
 
     /// Waits until `all` messages since the start are sent, and their statuses are stored.

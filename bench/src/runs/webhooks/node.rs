@@ -13,9 +13,8 @@ use zajil_tests::Node;
 use zajil_tests::http::{Http, RequestOptions};
 use zajil_tests::node::NodeOptions;
 use zajil_tests::operator::Pace;
-use zajil_tests::program::Program;
 
-use crate::cluster::ZAJIL_SUBCOMMAND;
+use crate::cluster::OWN_PROGRAM;
 use crate::concurrent::for_each_concurrent;
 use crate::measure::{cpu_of, now};
 use crate::runs::{BenchOptions, WARM_UP};
@@ -65,7 +64,7 @@ impl WebhookNode {
     pub(super) async fn start(run: &BenchOptions, accounts: usize, seconds: f64) -> Result<Self> {
         let folder = run.folder()?;
         let options = NodeOptions::new()
-            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
+            .run_as(OWN_PROGRAM)
             .with("node.first_run", "never")
             .with("webhooks.allow_networks", "127.0.0.0/8");
         let node = Node::start(&folder.path().join("data"), options).await?;

@@ -56,7 +56,9 @@ impl Sender {
     /// Spreads the statuses over all nodes, as long as the result exists.
     pub(super) async fn receive_statuses(&self) -> Result<TcpProxy> {
         let nodes = Arc::new(LoadBalancer::default());
-        (1..=3).for_each(|node| nodes.add(self.cluster.nodes.node(node).addresses()));
+        for node in self.cluster.nodes.running() {
+            nodes.add(self.cluster.nodes.node(node).addresses());
+        }
         let balancer = TcpProxy::to(ProxyTarget::Nodes(nodes)).await?;
         self.graph.post_statuses_to(balancer.address()).await?;
         Ok(balancer)

@@ -71,10 +71,10 @@ use lifetime::GroupLifetime;
 use open_groups::FailedOpening;
 use writer::WriterMsg;
 
-/// Number of threads that send database requests. Two are enough, because they only transfer data.
-/// They also send the lease renewals, so a node keeps its lease even if all its other threads are
-/// busy.
-const RUNTIME_THREADS: usize = 2;
+/// Maximum number of threads that send database requests and apply small commits. One of them
+/// handles several thousand messages a second. They also send the lease renewals, so a node keeps
+/// its lease even if all its other threads are busy.
+const MAX_RUNTIME_THREADS: usize = 4;
 
 /// Maximum number of threads that wait for the database: four for each shard. A shard may need one
 /// to apply records and one to flush. The other two are for queries. Threads are started on demand.
@@ -140,8 +140,10 @@ impl CqlStore {
     /// # Errors
     /// No contact point responds, or the keyspace does not match the configuration.
     pub fn open(config: CqlConfig) -> Result<Self, CqlOpenError> {
+        // Each thread that Tokio wakes also wakes another, so a small machine is better off with one.
+        let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get() / 2);
         let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(RUNTIME_THREADS)
+            .worker_threads(threads.clamp(1, MAX_RUNTIME_THREADS))
             .max_blocking_threads(MAX_BLOCKING_THREADS)
             .thread_name("store-cql")
             .enable_all()

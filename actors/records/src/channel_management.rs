@@ -13,7 +13,7 @@ use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::message::MediaFile;
 use zajil_model::problem::{self, Problem};
 use zajil_model::wa_id::WaId;
-use zajil_storage::StoreError;
+use zajil_storage::{MessageQueries, StoreError};
 use zajil_tasks::boxed;
 use zajil_transport::{
     ChangeSubject, Check, Discovery, Management, ManagementError, MediaBytes, MessageIds, Secrets,
@@ -209,8 +209,9 @@ impl ChannelManagement {
 
     /// Converts the message id in a client's request to the id that the channel uses. An id that
     /// Zajil did not create comes from the channel, and is returned unchanged. Returns `None` if
-    /// the channel has not confirmed the message yet, or if its id has expired
-    /// (`channel::ids::RETENTION_DAYS`).
+    /// the channel has not confirmed the message yet, if its id has expired
+    /// (`channel::ids::RETENTION_DAYS`), or if the message is not among those that may be `shown`.
+    /// The caller copies the id into a new message, and Meta's id contains the phone number.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -219,6 +220,7 @@ impl ChannelManagement {
         &self,
         instance: &Instance,
         named: &str,
+        shown: &dyn MessageQueries,
     ) -> Result<Option<Box<str>>, StoreError> {
         let wa_id: Option<WaId> = named.parse().ok();
         let ours = wa_id.and_then(|id| self.node.wa_key.message_id(id));
@@ -226,7 +228,11 @@ impl ChannelManagement {
             return Ok(Some(named.into()));
         };
         let today = self.node.clock.now().day();
-        channel::ids::channel_id_of(&self.node, instance.id, today, id).await
+        let found = channel::ids::channel_id_of(&self.node, instance.id, today, id).await?;
+        if found.is_some() && shown.message(id).await?.is_none() {
+            return Ok(None);
+        }
+        Ok(found)
     }
 
     fn channel_with_secrets(

@@ -83,7 +83,7 @@ impl<'a> ChannelRules<'a> {
         let channel_id = self
             .api
             .channel_management()
-            .channel_id(self.instance, named)
+            .channel_id(self.instance, named, self.api.queries())
             .await?;
         if channel_id.is_none() && self.is_relayed {
             return Ok(named.into());

@@ -220,11 +220,11 @@ pub fn check_reaction(reaction: &Reaction) -> Vec<Problem> {
     faults.0
 }
 
-/// Parses the address of a chat: `DIGITS@s.whatsapp.net`, a hidden id or a group.
+/// Parses the address of a chat: `DIGITS@s.whatsapp.net`, a user id, a hidden id or a group.
 pub fn recipient_of_jid(remote_jid: &str) -> Result<Address, Problem> {
     let person = match remote_jid.strip_suffix(PERSON) {
         Some(digits) => Phone::from_digits(digits).ok().map(Address::Phone),
-        None => remote_jid.parse().ok().filter(Address::needs_linked_phone),
+        None => (remote_jid.parse().ok()).filter(|address| matches!(address, Address::User(_))),
     };
     person.ok_or_else(|| problem::not_a_chat(PERSON).in_field("message_key.remoteJid"))
 }

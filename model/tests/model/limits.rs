@@ -209,7 +209,12 @@ fn only_people_and_groups_are_chats() {
         recipient_of_jid(jid),
         Ok(Phone::parse("+966501234567").unwrap().into())
     );
-    for jid in ["120363025246125486@g.us", "9665-16@g.us", "5@lid"] {
+    for jid in [
+        "120363025246125486@g.us",
+        "9665-16@g.us",
+        "5@lid",
+        "US.1349",
+    ] {
         assert_eq!(recipient_of_jid(jid).unwrap().to_string(), jid);
     }
 
@@ -218,6 +223,7 @@ fn only_people_and_groups_are_chats() {
         "status@broadcast",
         "5-6@lid",
         "+96650@s.whatsapp.net",
+        "+966501234567",
     ] {
         let faults = check_reaction(&reaction(jid, "👍"));
         assert_eq!(fields(faults), ["message_key.remoteJid"], "{jid}");

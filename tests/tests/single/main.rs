@@ -25,6 +25,7 @@ mod cloud_messages;
 mod cloud_notices;
 mod cloud_possible_opt_outs;
 mod cloud_proof;
+mod cloud_quotes;
 mod cloud_repeats;
 mod cloud_results;
 mod cloud_routes;

@@ -46,6 +46,8 @@ result_file() {
       git ls-files -z --cached --others --exclude-standard -- "${pathspecs[@]}"
     } | sort -z | xargs -0 stat --dereference --format='%n %a %s %.9Y' 2>&1 || true
   } | sha256sum)
+  # Without Cargo's hash, a test program has the same name in both builds.
+  [ -z "${own_program:-}" ] || owner=${own_program%-*}
   owner=${owner#"$target"/}
   echo "$target/test-runs/passed-${owner//[^a-zA-Z0-9]/_}-${hash%% *}"
 }

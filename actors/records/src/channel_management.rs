@@ -210,8 +210,8 @@ impl ChannelManagement {
     /// Converts the message id in a client's request to the id that the channel uses. An id that
     /// Zajil did not create comes from the channel, and is returned unchanged. Returns `None` if
     /// the channel has not confirmed the message yet, if its id has expired
-    /// (`channel::ids::RETENTION_DAYS`), or if the message is not among those that may be `shown`.
-    /// The caller copies the id into a new message, and Meta's id contains the phone number.
+    /// (`channel::ids::RETENTION_DAYS`), or if `shown` lacks the message because it was erased or
+    /// has expired. The caller would otherwise copy the erased id, which contains the phone number.
     ///
     /// # Errors
     /// The store cannot be read.

@@ -107,7 +107,7 @@ struct CqlInner {
     waiting: Arc<AtomicUsize>,
     closed: AtomicBool,
     listed: dated::Listed,
-    /// See [`Store::on_upgraded`](zajil_storage::Store::on_upgraded).
+    /// Set once no node of 0.7 is left, so that the index of people can be written by week.
     is_upgraded: AtomicBool,
 }
 
@@ -140,7 +140,8 @@ impl CqlStore {
     /// # Errors
     /// No contact point responds, or the keyspace does not match the configuration.
     pub fn open(config: CqlConfig) -> Result<Self, CqlOpenError> {
-        // Each thread that Tokio wakes also wakes another, so a small machine is better off with one.
+        // Half of the cores are enough for the store. On two cores, that also saves a wake-up for
+        // each request, because a Tokio thread that finds work wakes a second one to look for more.
         let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get() / 2);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(threads.clamp(1, MAX_RUNTIME_THREADS))

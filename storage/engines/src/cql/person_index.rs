@@ -84,7 +84,7 @@ impl CqlInner {
         Ok(())
     }
 
-    /// See [`Store::forget_recipient`](zajil_storage::Store::forget_recipient).
+    /// Deletes the entries of a person's messages that were stored up to `until`, in every week.
     pub(super) async fn forget_person(
         &self,
         account: AccountId,

@@ -43,7 +43,7 @@ pub(super) struct Round {
     pub(super) nodes_cpu_us: f64,
     /// 0 if the benchmark has not started the server.
     pub(super) database_cpu_us: f64,
-    /// Calls between nodes.
+    /// Number of calls that the nodes have made to each other.
     pub(super) calls: f64,
     pub(super) requests: f64,
     pub(super) partitions: f64,

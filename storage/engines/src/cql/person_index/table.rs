@@ -123,8 +123,8 @@ pub(super) async fn put_entries(
     Ok(())
 }
 
-/// Writes rows that are sorted by partition. Makes one request at a time, so that other work hardly
-/// notices.
+/// Writes rows that are sorted by partition. Makes one request at a time, so that the index does
+/// not slow down the sending of messages.
 pub(super) async fn put(db: &CqlDatabase, mut rows: &[IndexRow]) -> Result<(), StoreError> {
     let is_neighbour = |row: &IndexRow, next: &IndexRow| (row.0, row.1) == (next.0, next.1);
     let size_of = |row: &IndexRow| row.2.len() + row.3.len() + ROW_OVERHEAD;

@@ -54,8 +54,9 @@ async fn webhook_gets_metas_own_bodies_of_forwarded_statuses() -> Result<()> {
     let awaited = async || edge.get("/cluster").await.data()["upgrade_awaits"].take();
     eventually(seconds(30), json!([]), awaited).await;
 
-    let calls = async || edge.metric("zajil_link_calls_total").await.unwrap_or(0.0);
-    let (mut expected, before) = (BTreeSet::new(), calls().await);
+    // A node forwards statuses one by one until it has read the routes of the app, and then in
+    // groups. The tests of the engine count the calls, because that needs virtual time.
+    let mut expected = BTreeSet::new();
     for word in ["delivered", "read"] {
         let lines = cloud.cloud_api.ledger();
         let bodies = Vec::from_iter(lines.iter().map(|line| status(line, word)));
@@ -68,8 +69,6 @@ async fn webhook_gets_metas_own_bodies_of_forwarded_statuses() -> Result<()> {
         }
     }
 
-    let calls = calls().await - before;
-    assert!(calls < f64::from(PEOPLE), "{calls} calls");
     assert_eq!(
         cluster.customer.count(Status::Read).await,
         u64::from(PEOPLE)

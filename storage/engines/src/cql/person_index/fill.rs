@@ -135,31 +135,35 @@ pub(super) async fn shorten_gaps(
 ) -> Vec<StoreError> {
     let mut reads = stream::iter(Vec::from_iter(shards.into_iter().map(read_step)))
         .buffer_unordered(CONCURRENT_STEPS);
-    let (mut errors, mut entries, mut ends) = (Vec::new(), Vec::new(), Vec::new());
-    loop {
-        let read = reads.next().await;
-        let is_last = read.is_none();
+    let (mut errors, mut steps, mut entries) = (Vec::new(), Vec::new(), 0);
+    while let Some(read) = reads.next().await {
         match read {
-            Some(Ok(step)) => {
-                entries.extend(step.entries);
-                ends.push((step.open, step.next));
+            Ok(step) => {
+                entries += step.entries.len();
+                steps.push(step);
             }
-            Some(Err(error)) => errors.push(error),
-            None => {}
+            Err(error) => errors.push(error),
         }
-        if is_last || entries.len() >= ENOUGH_ENTRIES {
-            let written = put_entries(shared, &std::mem::take(&mut entries)).await;
-            for (open, next) in ends.drain(..) {
-                match &written {
-                    Ok(()) => open.unindexed.lock().gap.start = next,
-                    Err(error) => errors.push(error.clone()),
-                }
-            }
-        }
-        if is_last {
-            return errors;
+        if entries >= ENOUGH_ENTRIES {
+            errors.extend(finish_steps(shared, std::mem::take(&mut steps)).await);
+            entries = 0;
         }
     }
+    errors.extend(finish_steps(shared, steps).await);
+    errors
+}
+
+/// Writes the entries of some steps, and shortens their gaps. Returns an error for each step if the
+/// write fails.
+async fn finish_steps(shared: &CqlInner, steps: Vec<Step>) -> Vec<StoreError> {
+    let entries = Vec::from_iter(steps.iter().flat_map(|step| &step.entries).copied());
+    if let Err(error) = put_entries(shared, &entries).await {
+        return vec![error; steps.len()];
+    }
+    for step in steps {
+        step.open.unindexed.lock().gap.start = step.next;
+    }
+    Vec::new()
 }
 
 async fn put_entries(shared: &CqlInner, entries: &[IndexEntry]) -> Result<(), StoreError> {

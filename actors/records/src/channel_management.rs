@@ -210,8 +210,7 @@ impl ChannelManagement {
     /// Converts the message id in a client's request to the id that the channel uses. An id that
     /// Zajil did not create comes from the channel, and is returned unchanged. Returns `None` if
     /// the channel has not confirmed the message yet, if its id has expired
-    /// (`channel::ids::RETENTION_DAYS`), or if `shown` lacks the message because it was erased or
-    /// has expired. The caller would otherwise copy the erased id, which contains the phone number.
+    /// (`channel::ids::RETENTION_DAYS`), or if `shown` lacks the message.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -227,12 +226,7 @@ impl ChannelManagement {
         let Some(id) = ours else {
             return Ok(Some(named.into()));
         };
-        let today = self.node.clock.now().day();
-        let found = channel::ids::channel_id_of(&self.node, instance.id, today, id).await?;
-        if found.is_some() && shown.message(id).await?.is_none() {
-            return Ok(None);
-        }
-        Ok(found)
+        channel::ids::shown_channel_id(&self.node, shown, instance.id, id).await
     }
 
     fn channel_with_secrets(
@@ -264,7 +258,11 @@ impl ChannelManagement {
 
 /// Tells a transport which ids its channel has given to the messages of this node.
 #[derive(Debug)]
-pub struct ChannelIds(pub Arc<NodeContext>);
+pub struct ChannelIds {
+    pub node: Arc<NodeContext>,
+    /// The messages that are not erased.
+    pub shown: Arc<dyn MessageQueries>,
+}
 
 #[boxed]
 impl MessageIds for ChannelIds {
@@ -273,12 +271,10 @@ impl MessageIds for ChannelIds {
         instance: InstanceId,
         wa_id: WaId,
     ) -> std::io::Result<Option<Box<str>>> {
-        let node = &self.0;
-        let Some(id) = node.wa_key.message_id(wa_id) else {
+        let Some(id) = self.node.wa_key.message_id(wa_id) else {
             return Ok(None);
         };
-        let today = node.clock.now().day();
-        let found = channel::ids::channel_id_of(node, instance, today, id).await;
+        let found = channel::ids::shown_channel_id(&self.node, &*self.shown, instance, id).await;
         found.map_err(std::io::Error::other)
     }
 }

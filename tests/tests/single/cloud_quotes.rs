@@ -3,6 +3,7 @@
 use anyhow::{Context, Result};
 use http::Method;
 use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::phone_number_id;
 use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::customer::ids;
 use zajil_tests::eventually;
@@ -68,5 +69,30 @@ async fn erased_message_gets_no_quote_or_reaction() -> Result<()> {
         let refused = customer.post(path, &body).await.expect_status(422).json();
         assert!(refused["errors"][field].is_array(), "{refused}");
     }
+    Ok(())
+}
+
+/// A relayed request is not refused for its quote, so the id is looked up when the message is sent.
+#[tokio::test(flavor = "multi_thread")]
+async fn relayed_message_loses_its_quote_of_an_erased_one() -> Result<()> {
+    let (scenario, person, other) = (start().await?, phone_number(1), phone_number(2));
+    scenario.cloud_api.receive_text(&person, "Hello").await;
+    scenario.cloud_api.receive_text(&other, "Hello").await;
+    let key = key_of_text(&scenario, &person).await;
+    let quote = json!({ "text": { "body": "Quote" }, "context": { "message_id": key["id"] } });
+    let customer = &scenario.customer;
+    let send = async || {
+        let sent = customer.must_send_graph(phone_number_id(0), &other, quote.clone());
+        customer.await_read(sent.await, seconds(20)).await;
+    };
+    send().await;
+
+    scenario.run_command("person erase", &[&person]).await?;
+    send().await;
+
+    let ledger = scenario.cloud_api.ledger();
+    let wamid = ledger[0].wamid.as_deref().context("Meta's id")?;
+    assert_eq!(ledger[1].body["context"]["message_id"], wamid);
+    assert_eq!(ledger[2].body["context"], Value::Null);
     Ok(())
 }

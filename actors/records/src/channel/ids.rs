@@ -15,7 +15,7 @@ use zajil_actors_runtime::rows::{
 };
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{MessageQueries, RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 use zajil_transport::wamid::Wamid;
 
@@ -146,7 +146,24 @@ pub async fn our_id_by_token(
     Ok(None)
 }
 
-/// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.
+/// Returns the channel's id of a message that a client has named, unless `shown` lacks the message.
+/// A quote would otherwise copy the id of an erased message, which contains the phone number.
+#[boxed]
+pub async fn shown_channel_id(
+    node: &Arc<NodeContext>,
+    shown: &dyn MessageQueries,
+    instance: InstanceId,
+    id: MessageId,
+) -> Result<Option<Box<str>>, StoreError> {
+    let found = channel_id_of(node, instance, node.clock.now().day(), id).await?;
+    if found.is_some() && shown.message(id).await?.is_none() {
+        return Ok(None);
+    }
+    Ok(found)
+}
+
+/// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days. This
+/// ignores erasures, so the caller must have read the message.
 #[boxed]
 pub async fn channel_id_of(
     node: &Arc<NodeContext>,

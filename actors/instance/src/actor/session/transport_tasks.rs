@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_limits::opt_outs::WithoutErased;
 use zajil_actors_records::channel_management::ChannelIds;
 use zajil_model::instance::Instance;
 use zajil_transport::{EventSink, OpenError, StopMode, Transport, TransportSpec};
@@ -33,7 +34,10 @@ impl SessionManager {
                 settings: instance.settings.clone(),
                 phone: instance.phone,
                 media: Arc::new(context.media.clone()),
-                message_ids: Some(Arc::new(ChannelIds(context.node.clone()))),
+                message_ids: Some(Arc::new(ChannelIds {
+                    node: context.node.clone(),
+                    shown: Arc::new(WithoutErased::new(&context.node.queries, &context.opt_outs)),
+                })),
                 templates: Some(context.templates.of(instance.id, epoch)),
                 device: None,
             };

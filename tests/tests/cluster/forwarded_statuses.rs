@@ -60,11 +60,13 @@ async fn webhook_gets_metas_own_bodies_of_forwarded_statuses() -> Result<()> {
     for word in ["delivered", "read"] {
         let lines = cloud.cloud_api.ledger();
         let bodies = Vec::from_iter(lines.iter().map(|line| status(line, word)));
-        let posts = bodies
-            .iter()
-            .map(|body| post_signed_webhook(edge, APP_SECRET, body));
-        for (response, body) in join_all(posts).await.into_iter().zip(&bodies) {
-            response.expect_status(200);
+        // Like Meta, repeat a post that was not stored in time.
+        let post = async |body: &String| {
+            let status = async || post_signed_webhook(edge, APP_SECRET, body).await.status;
+            eventually(seconds(60), 200, status).await;
+        };
+        join_all(bodies.iter().map(post)).await;
+        for body in &bodies {
             expected.extend(mark(&serde_json::from_str(body)?));
         }
     }

@@ -41,9 +41,15 @@ pub(super) async fn messages_are_found_by_metas_id(journey: &mut Journey) -> Res
     for Quotable { id, line } in journey.ledger.quotable.values() {
         for node in NODES {
             let customer = journey.cluster().customer_at(node);
-            let shown = customer.must_get(&format!("/messages/{id}")).await;
+            // If a fault has lost Meta's response, the id comes with a callback that Meta repeats.
+            let shown = await_with_progress("shown with Meta's id", PATIENCE, async || {
+                let mut shown = customer.must_get(&format!("/messages/{id}")).await;
+                let wamid = shown["channel_message_id"].take();
+                Some(wamid).filter(Value::is_string).ok_or((node, id))
+            })
+            .await;
             ensure!(
-                shown["channel_message_id"] == json!(line.wamid),
+                shown == json!(line.wamid),
                 "node {node} shows {shown} for {line:?}"
             );
         }

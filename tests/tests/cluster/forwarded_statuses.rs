@@ -60,12 +60,15 @@ async fn webhook_gets_metas_own_bodies_of_forwarded_statuses() -> Result<()> {
     for word in ["delivered", "read"] {
         let lines = cloud.cloud_api.ledger();
         let bodies = Vec::from_iter(lines.iter().map(|line| status(line, word)));
-        // Like Meta, repeat a post that was not stored in time.
-        let post = async |body: &String| {
-            let status = async || post_signed_webhook(edge, APP_SECRET, body).await.status;
-            eventually(seconds(60), 200, status).await;
+        // Like Meta, repeat the posts if some were not stored in time.
+        let post_all = async || {
+            let posts = bodies
+                .iter()
+                .map(|body| post_signed_webhook(edge, APP_SECRET, body));
+            let responses = join_all(posts).await;
+            BTreeSet::from_iter(responses.iter().map(|response| response.status))
         };
-        join_all(bodies.iter().map(post)).await;
+        eventually(seconds(60), [200].into(), post_all).await;
         for body in &bodies {
             expected.extend(mark(&serde_json::from_str(body)?));
         }

@@ -153,8 +153,8 @@ pub(super) async fn shorten_gaps(
     errors
 }
 
-/// Writes the entries of some steps, and shortens their gaps. Returns an error for each step if the
-/// write fails.
+/// Writes the entries of some steps to the index, and shortens the gaps of their shards. If the
+/// entries cannot be written, returns one error for each step, and the gaps stay as they are.
 async fn finish_steps(shared: &CqlInner, steps: Vec<Step>) -> Vec<StoreError> {
     let entries = Vec::from_iter(steps.iter().flat_map(|step| &step.entries).copied());
     if let Err(error) = put_entries(shared, &entries).await {

@@ -8,7 +8,6 @@
 //! Reading order: [`runs`] (the workloads), [`test_node`] (the measured node), [`cluster`] (several
 //! nodes), [`driver`] (the load), [`result`] (the output).
 
-use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result, bail};
@@ -49,23 +48,8 @@ const SEED: u64 = 7;
 struct Arguments {
     /// Name of a benchmark, `all`, or `list` to print all names.
     name: String,
-    /// Length of each measurement in seconds [default: depends on the benchmark].
-    #[arg(long)]
-    seconds: Option<f64>,
-    /// Measure for a few seconds with small amounts. Shows that the benchmark works, not how fast
-    /// Zajil is.
-    #[arg(long)]
-    quick: bool,
-    /// Number of rows or messages in `contacts`, `send`, `changed_values`, `memory`, `report`,
-    /// `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
-    #[arg(long)]
-    rows: Option<u32>,
-    /// Number of instances in `report`, `campaign_rate` and the benchmarks whose names begin with `cql_`.
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
-    numbers: Option<u32>,
-    /// Folder for temporary data. Its disk is the one that is measured.
-    #[arg(long, value_name = "FOLDER")]
-    dir: Option<PathBuf>,
+    #[command(flatten)]
+    options: BenchOptions,
 }
 
 fn main() -> ExitCode {
@@ -97,7 +81,7 @@ fn measure_all(arguments: &Arguments) -> Result<()> {
         }
         "all" => each_in_a_process(),
         name => match runs::all().find(|benchmark| benchmark.name == name) {
-            Some(benchmark) => run(benchmark, arguments),
+            Some(benchmark) => run(benchmark, arguments.options.clone()),
             None => bail!("unknown benchmark {name}: `list` prints all names"),
         },
     }
@@ -126,16 +110,9 @@ fn each_in_a_process() -> Result<()> {
     bail!("these benchmarks failed: {}", failed.join(", "))
 }
 
-fn run(benchmark: &Benchmark, arguments: &Arguments) -> Result<()> {
-    let run = BenchOptions::new(
-        arguments.seconds,
-        arguments.rows,
-        arguments.numbers,
-        arguments.quick,
-        arguments.dir.clone(),
-    );
+fn run(benchmark: &Benchmark, options: BenchOptions) -> Result<()> {
     test_node::runtime(benchmark.is_of_cluster())?
-        .block_on(unless_asked_to_stop((benchmark.run)(run)))
+        .block_on(unless_asked_to_stop((benchmark.run)(options)))
         .with_context(|| benchmark.name.to_owned())
 }
 

@@ -205,12 +205,27 @@ const OF_CLUSTERS: &[Benchmark] = &[
     },
 ];
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct BenchOptions {
+    /// Length of each measurement in seconds [default: depends on the benchmark].
+    #[arg(long)]
     seconds: Option<f64>,
-    rows: Option<u32>,
-    numbers: Option<u32>,
+    /// Measure for a few seconds with small amounts. Shows that the benchmark works, not how fast
+    /// Zajil is.
+    #[arg(long)]
     quick: bool,
+    /// Number of rows or messages in `contacts`, `send`, `changed_values`, `memory`, `report`,
+    /// `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
+    #[arg(long)]
+    rows: Option<u32>,
+    /// Number of instances in `report`, `campaign_rate` and the benchmarks whose names begin with `cql_`.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    numbers: Option<u32>,
+    /// Number of rounds in `cql_cost`, `cql_scale`, `failover` and `handoff`.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: Option<u32>,
+    /// Folder for temporary data. Its disk is the one that is measured.
+    #[arg(long, value_name = "FOLDER")]
     dir: Option<PathBuf>,
 }
 
@@ -218,27 +233,16 @@ pub(crate) struct BenchOptions {
 pub(crate) const WARM_UP: f64 = 2.0;
 
 impl BenchOptions {
-    pub(crate) fn new(
-        seconds: Option<f64>,
-        rows: Option<u32>,
-        numbers: Option<u32>,
-        quick: bool,
-        dir: Option<PathBuf>,
-    ) -> Self {
-        Self {
-            seconds,
-            rows,
-            numbers,
-            quick,
-            dir,
-        }
-    }
-
     /// Returns the duration of a measurement: the requested one, or the default for full or quick
     /// runs.
     pub(crate) fn seconds(&self, full: f64, quick: f64) -> f64 {
         self.seconds
             .unwrap_or(if self.quick { quick } else { full })
+    }
+
+    /// Like [`Self::seconds`], for the number of rounds.
+    pub(crate) fn rounds(&self, full: u32, quick: u32) -> usize {
+        self.rounds.unwrap_or(self.count(full, quick)) as usize
     }
 
     /// Selects the value for full or quick runs.

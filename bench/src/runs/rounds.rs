@@ -238,7 +238,7 @@ pub(super) fn print_none(bench: &'static str, figure: &'static str, count: u64, 
 }
 
 pub(super) fn rounds(run: &BenchOptions) -> usize {
-    run.count(20, 3)
+    run.rounds(20, 3)
 }
 
 /// Runs one round, counted from 0, and reports its progress.

@@ -84,7 +84,7 @@ pub(super) async fn take_turns(
     clusters: &mut [Rounds],
     mut between: impl AsyncFnMut() -> Result<()>,
 ) -> Result<()> {
-    let (count, settled) = (run.count(5, 1), run.count(SETTLED, QUIET));
+    let (count, settled) = (run.rounds(5, 1), run.count(SETTLED, QUIET));
     sleep(settled).await;
     let rest = run.count(FLUSHED, QUIET);
     try_join_all(clusters.iter_mut().map(|one| one.measure_idle(rest))).await?;

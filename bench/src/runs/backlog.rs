@@ -52,14 +52,16 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     node.send(NodeCommand::Pause(true)).await?;
     node.send(NodeCommand::Fill(INSTANCES, few)).await?;
     let shallow = measure(&mut node, some).await?;
-    let filling = node.send(NodeCommand::Fill(INSTANCES, many)).await?;
+    node.send(NodeCommand::Fill(INSTANCES, many / 2)).await?;
+    let at_half = node.send(NodeCommand::Memory(SETTLE)).await?.memory;
+    let filling = node.send(NodeCommand::Fill(INSTANCES, many / 2)).await?;
     let deep = measure(&mut node, some).await?;
     node.stop().await?;
     let details = json!({
         "instances": INSTANCES, "pending": deep.pending, "pending_before": shallow.pending,
-        "memory": deep.memory, "memory_before": shallow.memory,
-        "fill_per_second": rate(&filling, many).round(),
-        "fill_cpu_us_per_message": filling.cpu_seconds * 1e6 / many as f64,
+        "memory": deep.memory, "memory_before": shallow.memory, "memory_at_half": at_half,
+        "fill_per_second": rate(&filling, many / 2).round(),
+        "fill_cpu_us_per_message": filling.cpu_seconds * 1e6 / (many / 2) as f64,
     });
     let added = deep.memory.saturating_sub(shallow.memory) as f64;
     print_result(

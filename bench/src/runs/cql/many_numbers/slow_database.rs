@@ -29,6 +29,9 @@ const RATE: f64 = 1.0 / 3.0;
 /// Length of each queue: five minutes, which is far more than a number may reserve.
 const QUEUED: u32 = 100;
 
+/// The database is fast for this long, so that every number has sent before it becomes slow.
+const START: Duration = Duration::from_secs(15);
+
 /// Delay of each response, as from an overloaded database.
 const DELAY: Duration = Duration::from_millis(200);
 
@@ -53,6 +56,7 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     sender.set_marketing_cap().await;
     let (cluster, rate) = (&mut sender.cluster, RATE * f64::from(numbers));
     many::start_campaign(&cluster.nodes, TEMPLATE, 0..numbers * QUEUED, rate).await;
+    tokio::time::sleep(START).await;
 
     proxy.delay_responses(DELAY);
     let slow_from = wall_micros();

@@ -1,122 +1,92 @@
-//! Describes the routes of the contract in one OpenAPI document, from which the others are derived.
+//! Serves the OpenAPI documents that the contract generates, and makes their examples.
 
-use http::Method;
-use serde_json::{Value, json};
-use utoipa::OpenApi as _;
-use utoipa::openapi::OpenApi;
-use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
-use zajil_contract::route::{self, RouteInfo};
+use axum::response::Response;
+use http::StatusCode;
+use serde_json::Value;
+use zajil_actors::directory::Role;
+use zajil_actors::webhooks::EventFormat;
+use zajil_contract::envelope::Failure;
+use zajil_contract::openapi::{Examples, ORIGIN};
+use zajil_contract::route::Access;
+use zajil_model::problem;
+use zajil_model::time::Timestamp;
+use zajil_model::webhooks::{EventKind, WebhookFormat};
 
-mod access;
-mod documents;
-mod events;
-mod examples;
-mod generators;
-mod headers;
-mod operation;
+use crate::auth::AuthScheme;
+use crate::call::request_url::RequestUrl;
+use crate::edge::body::MAX_BODY;
+use crate::edge::error::ApiError;
+use crate::edge::response;
+use crate::webhooks::events::ApiEventFormat;
+
 pub(crate) mod reference_page;
 
-pub(crate) use documents::{
-    DASHBOARD, INTEGRATION, OPERATIONS, PATHS, documents, operations, respond,
-};
+/// 2026-08-21, so that the document is always the same.
+const EXAMPLE_TIME: Timestamp = Timestamp::from_seconds(1_787_306_400);
 
-/// Security scheme of the Integration API.
-const KEY: &str = "api_key";
+pub(crate) struct ApiExamples;
 
-/// Security scheme of the Dashboard API.
-const SESSION: &str = "session";
-
-/// Security scheme of the operations API.
-const OPERATOR: &str = "operator";
-
-/// Id or name of a number.
-#[derive(serde::Serialize, utoipa::ToSchema)]
-#[serde(untagged)]
-#[expect(dead_code, reason = "fields refer to this schema by their `format`")]
-enum InstanceIdOrName {
-    /// Id of the number.
-    Id(u64),
-    /// Name of the number, or the digits of its id.
-    Name(String),
+/// Returns a document with the address at which the client reached this node.
+pub(crate) fn respond(url: &RequestUrl, json: &str) -> Response {
+    // The origin may come from the client's `Host` header, so escape it for JSON.
+    let origin = Value::from(url.origin()).to_string();
+    let json = json.replace(ORIGIN, &origin[1..origin.len() - 1]);
+    response::raw_json(StatusCode::OK, json)
 }
 
-#[derive(utoipa::OpenApi)]
-#[openapi(
-    info(
-        title = "Zajil",
-        description = "API for sending WhatsApp messages. A 2xx response to a send request means \
-                       the message is stored durably.",
-    ),
-    components(schemas(InstanceIdOrName)),
-    tags(
-        (name = "Session", description = "Sign in and out."),
-        (name = "Messages", description = "Send messages, follow them, and read replies."),
-        (name = "Media", description = "Files of messages."),
-        (name = "Batches", description = "Send a message to all recipients of a list."),
-        (name = "Contacts", description = "People whom you can name by an id of yours."),
-        (name = "Suppressions", description = "Recipients who opted out."),
-        (name = "People", description = "Everything about one person."),
-        (name = "Templates", description = "Templates that Meta approves (`/channel-templates`), and saved texts that only Zajil stores (`/templates`)."),
-        (name = "Instances", description = "Your WhatsApp numbers."),
-        (name = "Webhooks", description = "URLs of yours that get events."),
-        (name = "API keys", description = "Keys for the Integration API."),
-        (name = "Users", description = "People who sign in, and their roles."),
-        (name = "Account", description = "Default rules for campaigns, and your prices."),
-        (name = "All accounts", description = "Manage the businesses of an installation, and bill them."),
-        (name = "Audit", description = "Who did what."),
-        (name = "General", description = "Test the API key, and count messages."),
-        (name = "Health", description = "Checks for load balancers and supervisors."),
-        (name = "Metrics", description = "Metrics for Prometheus."),
-        (name = "Node", description = "The cluster, the log, and stopping a node."),
-        (name = "Accounts", description = "The businesses of an installation, and their users."),
-        (name = "Backups", description = "Write a backup, and send again after a restore."),
-    )
-)]
-struct Document;
-
-/// Returns the document of these routes. The `format` of a string names its enum or date format.
-fn describe(routes: &[&RouteInfo]) -> Value {
-    let mut document = serde_json::to_value(empty()).expect("the keys of all maps are texts");
-    headers::add_components(&mut document["components"]);
-    for route in routes {
-        let Some(about) = &route.description else {
-            continue;
+impl Examples for ApiExamples {
+    fn errors(&self, access: Access, root: &str, required: Option<&str>) -> Vec<(u16, Failure)> {
+        let scheme = match access {
+            // Their 503 is the result of a check.
+            Access::Probe => return Vec::new(),
+            // A wrong token of the operator gets the same error as that of a user.
+            Access::Operator => AuthScheme::Session,
+            _ => AuthScheme::of(access, root),
         };
-        for root in route.access.roots() {
-            let mut schemas = Vec::new();
-            let mut operation = operation::describe(route, about, root, &mut schemas);
-            let known = &mut document["components"]["schemas"];
-            for (name, schema) in schemas {
-                if known.get(&name).is_none() {
-                    known[name] = json!(schema);
-                }
-            }
-            let is_integration = *root == route::INTEGRATION;
-            let has_key = is_integration && route.method == Method::POST && !about.is_repeatable;
-            headers::add(&mut operation, is_integration, has_key);
-            examples::add(&mut operation, route.access, root, known);
-            let (path, method) = (format!("{root}{}", route.path), route.method.as_str());
-            document["paths"][path][method.to_lowercase()] = operation;
-        }
+        let invalid = required.map_or(problem::idempotency_mismatch().into(), |name| {
+            ApiError::field(name, problem::required())
+        });
+        let all = errors(scheme, access.role().unwrap_or_default(), invalid);
+        all.map(|error| (error.status().as_u16(), error.body(None)))
+            .into()
     }
-    document
+
+    fn event(&self, kind: EventKind) -> Value {
+        let format = ApiEventFormat::new(ORIGIN.to_owned());
+        let body = format.example(WebhookFormat::Zajil, kind, EXAMPLE_TIME);
+        serde_json::from_slice(&body).expect("a body is JSON")
+    }
 }
 
-fn empty() -> OpenApi {
-    let mut document = Document::openapi();
-    let components = document.components.get_or_insert_default();
-    let about = "An API key. The first start of a node shows one.";
-    let key = ApiKey::Header(ApiKeyValue::with_description("X-API-Key", about));
-    components.add_security_scheme(KEY, SecurityScheme::ApiKey(key));
-    let bearer = HttpBuilder::new()
-        .scheme(HttpAuthScheme::Bearer)
-        .description(Some(
-            "The token from `POST /auth/login`, or that of the operator.",
-        ));
-    components.add_security_scheme(SESSION, SecurityScheme::Http(bearer.build()));
-    let operator = HttpBuilder::new()
-        .scheme(HttpAuthScheme::Bearer)
-        .description(Some("The operator token."));
-    components.add_security_scheme(OPERATOR, SecurityScheme::Http(operator.build()));
-    document
+fn errors(scheme: AuthScheme, role: Role, invalid: ApiError) -> [ApiError; 11] {
+    let (unknown, forbidden) = match (scheme, role) {
+        (AuthScheme::Public, _) => (
+            problem::invalid_credentials().into(),
+            problem::account_suspended().into(),
+        ),
+        (AuthScheme::ApiKey | AuthScheme::AccessToken, _) => (
+            problem::invalid_key().into(),
+            problem::ip_not_allowed().into(),
+        ),
+        (AuthScheme::Session, Role::Viewer) => {
+            (ApiError::NO_SESSION, problem::account_suspended().into())
+        }
+        (AuthScheme::Session, role) => (
+            ApiError::NO_SESSION,
+            problem::missing_role(Role::Viewer.label(), role.label()).into(),
+        ),
+    };
+    [
+        problem::idempotency_key_malformed().into(),
+        unknown,
+        forbidden,
+        ApiError::NOT_FOUND,
+        problem::body_too_slow().into(),
+        problem::idempotency_in_flight().into(),
+        problem::body_too_large(MAX_BODY).into(),
+        problem::wrong_media_type("application/json").into(),
+        invalid,
+        ApiError::rate_limited(1),
+        problem::requests_in_progress().into(),
+    ]
 }

@@ -9,6 +9,7 @@ use http::request::Parts;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 use zajil_contract::envelope::Data;
+use zajil_contract::openapi;
 use zajil_contract::operations::{
     Callbackz, ClusterReport, Drain, GetClusterReport, Healthz, Livez, Readiness, Readyz,
 };
@@ -22,7 +23,7 @@ use crate::call::{Call, Reply};
 use crate::cluster::status;
 use crate::edge::error::{Answer, ApiError};
 use crate::edge::response;
-use crate::openapi;
+use crate::openapi::{ApiExamples, respond};
 use crate::server::middleware::{Middleware, RouteTable};
 use crate::state::ApiState;
 
@@ -93,11 +94,12 @@ pub fn operations_router(state: OpsState) -> Middleware {
     let router = commands();
     let (api, routes) = (state.api.clone(), router.routes());
     let table = RouteTable::new(&routes, [openapi::OPERATIONS]);
-    let document = Arc::new(LazyLock::new(move || openapi::operations(&routes)));
+    let document = Arc::new(LazyLock::new(move || {
+        openapi::operations(&routes, &ApiExamples)
+    }));
     // The setting `api.public_url` names the other address.
-    let serve = move |head: Parts| async move {
-        openapi::respond(&RequestUrl::of_headers(&head), &document)
-    };
+    let serve =
+        move |head: Parts| async move { respond(&RequestUrl::of_headers(&head), &document) };
     let router = router
         .into_axum()
         .route(openapi::OPERATIONS, get(serve))

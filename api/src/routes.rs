@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use axum::routing::get;
+use zajil_contract::openapi;
 use zajil_contract::route::RouteInfo;
 use zajil_model::problem;
 
@@ -12,7 +13,7 @@ use crate::edge::error::ApiError;
 use crate::linked_phones;
 use crate::managed_accounts;
 use crate::messages::saved_texts;
-use crate::openapi::reference_page;
+use crate::openapi::{ApiExamples, reference_page, respond};
 use crate::replies::inbound;
 use crate::reports::{conversions, overview};
 use crate::sends;
@@ -22,7 +23,7 @@ use crate::stats;
 use crate::webhooks::events;
 use crate::{
     accounts, batches, callbacks, channel_templates, cluster, contacts, graph, instances, media,
-    messages, openapi, operations, opt_outs, people, replies, reports, webhooks,
+    messages, operations, opt_outs, people, replies, reports, webhooks,
 };
 
 /// Callbacks have the format of their channel, so they are not part of the contract.
@@ -72,7 +73,7 @@ pub fn integration_router(state: ApiState) -> Middleware {
         .merge(reference_page::router())
         .route(CALLBACKS, callbacks);
     for (index, path) in openapi::PATHS.into_iter().enumerate() {
-        let serve = move |url| async move { openapi::respond(&url, &DOCUMENTS[index]) };
+        let serve = move |url| async move { respond(&url, &DOCUMENTS[index]) };
         router = router.route(path, get(serve));
     }
     let router =
@@ -82,7 +83,7 @@ pub fn integration_router(state: ApiState) -> Middleware {
 
 /// Generating these takes longer than the rest of a start, and most nodes are never asked for them.
 static DOCUMENTS: LazyLock<[String; 3]> =
-    LazyLock::new(|| openapi::documents(&features().routes()));
+    LazyLock::new(|| openapi::documents(&features().routes(), &ApiExamples));
 
 fn features() -> Router<ApiState> {
     let mut router = Router::new();

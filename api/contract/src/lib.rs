@@ -25,6 +25,7 @@ pub mod managed_accounts;
 pub mod media;
 pub mod messages;
 pub mod money;
+pub mod openapi;
 pub mod operations;
 pub mod opt_outs;
 pub mod overview;

@@ -9,9 +9,9 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use http::header::CONTENT_TYPE;
 use utoipa_swagger_ui::{Config, Url};
+use zajil_contract::openapi::{DASHBOARD, INTEGRATION};
 
 use crate::edge::error::ApiError;
-use crate::openapi::{DASHBOARD, INTEGRATION};
 use crate::state::ApiState;
 
 /// Page that lists all operations.

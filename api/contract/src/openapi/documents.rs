@@ -11,29 +11,25 @@
 use std::collections::BTreeSet;
 use std::mem;
 
-use axum::response::Response;
-use http::StatusCode;
 use serde_json::{Map, Value, json};
-use zajil_contract::route::{self, RouteInfo};
-use zajil_contract::words;
 
-use super::{KEY, OPERATOR, SESSION, events, generators};
-use crate::call::request_url::RequestUrl;
-use crate::edge::response;
+use super::{Examples, KEY, OPERATOR, SESSION, events, generators};
+use crate::route::{self, RouteInfo};
+use crate::words;
 
 const RELEASED: &str = "/openapi.json";
 
-pub(crate) const INTEGRATION: &str = "/openapi/integration.json";
+pub const INTEGRATION: &str = "/openapi/integration.json";
 
-pub(crate) const DASHBOARD: &str = "/openapi/dashboard.json";
+pub const DASHBOARD: &str = "/openapi/dashboard.json";
 
 /// The only document on the operations address.
-pub(crate) const OPERATIONS: &str = "/openapi/operations.json";
+pub const OPERATIONS: &str = "/openapi/operations.json";
 
-pub(crate) const PATHS: [&str; 3] = [RELEASED, INTEGRATION, DASHBOARD];
+pub const PATHS: [&str; 3] = [RELEASED, INTEGRATION, DASHBOARD];
 
 /// Placeholder for the address of the node, which is only known when a request arrives.
-pub(super) const ORIGIN: &str = "https://origin.invalid";
+pub const ORIGIN: &str = "https://origin.invalid";
 
 /// The `format` of ids and names of numbers. `/openapi.json` has a schema for them. The documents
 /// for clients have a plain string.
@@ -65,19 +61,31 @@ const NAMES: &[(&str, &str)] = &[
     ("WholeMessage", "MessageDetail"),
 ];
 
-/// Returns the documents of [`PATHS`], for [`respond`].
-pub(crate) fn documents(routes: &[&RouteInfo]) -> [String; 3] {
-    let mut both = super::describe(routes);
+/// Returns the documents of [`PATHS`].
+pub fn documents(routes: &[&RouteInfo], examples: &dyn Examples) -> [String; 3] {
+    let mut both = super::describe(routes, examples);
     inline_texts(&mut both);
-    let one = |title, base, security| one_api(both.clone(), title, base, security);
-    let integration = one("Zajil Integration API", route::INTEGRATION, KEY);
-    let dashboard = one("Zajil Dashboard API", route::DASHBOARD, SESSION);
+    let mut with_events = both.clone();
+    events::add(&mut with_events, examples);
+    inline_texts(&mut with_events);
+    let integration = one_api(
+        with_events,
+        "Zajil Integration API",
+        route::INTEGRATION,
+        KEY,
+    );
+    let dashboard = one_api(
+        both.clone(),
+        "Zajil Dashboard API",
+        route::DASHBOARD,
+        SESSION,
+    );
     [released(both).to_string(), integration, dashboard]
 }
 
-/// Returns the document at [`OPERATIONS`], for [`respond`].
-pub(crate) fn operations(routes: &[&RouteInfo]) -> String {
-    let mut document = super::describe(routes);
+/// Returns the document at [`OPERATIONS`].
+pub fn operations(routes: &[&RouteInfo], examples: &dyn Examples) -> String {
+    let mut document = super::describe(routes, examples);
     document["info"]["description"] = "Health checks, metrics and operator commands.".into();
     inline_texts(&mut document);
     one_api(
@@ -86,14 +94,6 @@ pub(crate) fn operations(routes: &[&RouteInfo]) -> String {
         route::OPERATIONS,
         OPERATOR,
     )
-}
-
-/// Returns a document with the address at which the client reached this node.
-pub(crate) fn respond(url: &RequestUrl, json: &str) -> Response {
-    // The origin may come from the client's `Host` header, so escape it for JSON.
-    let origin = Value::from(url.origin()).to_string();
-    let json = json.replace(ORIGIN, &origin[1..origin.len() - 1]);
-    response::raw_json(StatusCode::OK, json)
 }
 
 /// Replaces each reference to the schema of a time or an enum by a string with its `format`, as
@@ -148,10 +148,6 @@ fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> Stri
     let paths = mem::take(members(&mut document["paths"])).into_iter();
     let own = paths.filter_map(|(path, item)| Some((path.strip_prefix(base)?.to_owned(), item)));
     document["paths"] = own.collect::<Map<_, _>>().into();
-    if base == route::INTEGRATION {
-        events::add(&mut document);
-        inline_texts(&mut document);
-    }
     let schemas = members(&mut document["components"]["schemas"]);
     replace_copies(schemas);
     for (name, words) in words::lists() {

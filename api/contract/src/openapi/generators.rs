@@ -4,9 +4,9 @@
 use std::mem;
 
 use serde_json::Value;
-use zajil_contract::route::Content;
 
 use super::documents::{members, operations_of};
+use crate::route::Content;
 
 const FORM: &str = "multipart/form-data";
 

@@ -1,12 +1,12 @@
 //! Describes one route of the contract as an operation of OpenAPI.
 
 use serde_json::{Value, json};
-use zajil_contract::envelope::Failure;
-use zajil_contract::route::{
-    Access, BodyKind, Content, DASHBOARD, Description, INTEGRATION, Parameter, RouteInfo, Schemas,
-};
 
 use super::access;
+use crate::envelope::Failure;
+use crate::route::{
+    Access, BodyKind, Content, DASHBOARD, Description, INTEGRATION, Parameter, RouteInfo, Schemas,
+};
 
 /// Errors of every operation.
 const REFUSALS: [(u16, &str); 8] = [

@@ -2,25 +2,18 @@
 
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
-use zajil_actors::webhooks::EventFormat;
-use zajil_contract::events::{
+use zajil_model::webhooks::EventKind;
+
+use super::Examples;
+use crate::events::{
     BatchData, DisabledData, GapData, InstanceData, LiftedOptOutData, OptOutData, ReceivedData,
     StatusData, TestData,
 };
-use zajil_contract::opt_outs::PossibleOptOutData;
-use zajil_model::time::Timestamp;
-use zajil_model::webhooks::{EventKind, WebhookFormat};
-
-use super::documents::ORIGIN;
-use crate::webhooks::events::ApiEventFormat;
-
-/// 2026-08-21, so that the document is always the same.
-const EXAMPLE_TIME: Timestamp = Timestamp::from_seconds(1_787_306_400);
+use crate::opt_outs::PossibleOptOutData;
 
 type Describe = fn(&mut Value) -> Value;
 
-pub(super) fn add(document: &mut Value) {
-    let format = ApiEventFormat::new(ORIGIN.to_owned());
+pub(super) fn add(document: &mut Value, examples: &dyn Examples) {
     for kind in EventKind::ALL {
         let (name, describe, required) = group(kind);
         let data = describe(document);
@@ -46,13 +39,10 @@ pub(super) fn add(document: &mut Value) {
                 "data": { "type": "object", "required": required, "properties": fields, "description": about },
             },
         });
-        let example: Value =
-            serde_json::from_slice(&format.example(WebhookFormat::Zajil, kind, EXAMPLE_TIME))
-                .expect("a body is JSON");
         let schema = json!({ "$ref": format!("#/components/schemas/{name}") });
         document["webhooks"][kind.label()]["post"] = json!({
             "summary": about,
-            "requestBody": { "content": { "application/json": { "schema": schema, "example": example } } },
+            "requestBody": { "content": { "application/json": { "schema": schema, "example": examples.event(kind) } } },
             "responses": { "200": { "description": "Any 2xx status confirms the event." } },
         });
     }

@@ -1,9 +1,9 @@
 //! Says who may call an operation: in `x-access` for programs, and in a sentence for people.
 
 use serde_json::{Value, json};
-use zajil_contract::route::{Access, Grant, INTEGRATION};
 
 use super::{KEY, OPERATOR, SESSION};
+use crate::route::{Access, Grant, INTEGRATION};
 
 /// Adds what a caller needs in the API at `root`. The sentence ends the description.
 pub(super) fn add(operation: &mut Value, access: Access, root: &str) {

@@ -40,7 +40,7 @@ mod webhooks;
 
 pub use config::sso::{IdentityProvider, ProvenClaims, SingleSignOn};
 pub use config::{ACCESS_LOG, ApiConfig, LeftOutChannel, OperatorToken, ServerLimits};
-pub use operations::{LogFilter, MetricsRecorder, OpsState, operations_router};
+pub use operations::{LogFilter, OpsState, operations_router};
 pub use routes::{integration_router, served_routes};
 pub use server::middleware::Middleware;
 pub use server::{CallbackPath, ServerReport, serve};

@@ -29,20 +29,16 @@ use crate::state::ApiState;
 
 mod accounts;
 mod batch_metrics;
-mod cpu_time;
 mod exposition;
-mod histogram;
 mod instance_metrics;
 mod key_metrics;
 mod log_level;
 mod metrics;
 mod readiness;
-mod recorder;
 mod restore;
 mod unknown_limits;
 
 pub use log_level::LogFilter;
-pub use recorder::MetricsRecorder;
 
 /// A call of a route of the operations API. `call.state` is the [`OpsState`].
 type OpsCall<R> = Call<R, Visitor<OpsState>>;
@@ -52,7 +48,7 @@ type OpsCall<R> = Call<R, Visitor<OpsState>>;
 #[debug("OpsState")]
 pub struct OpsState {
     api: ApiState,
-    metrics: Arc<MetricsRecorder>,
+    render_metrics: Arc<dyn Fn() -> String + Send + Sync>,
     /// Locked while metrics are rendered, so that concurrent requests do not render the same
     /// metrics at the same time.
     rendering: Arc<Mutex<()>>,
@@ -61,11 +57,16 @@ pub struct OpsState {
 }
 
 impl OpsState {
+    /// `render_metrics` returns the metrics of the process in the text format of Prometheus.
     /// `drain` is cancelled when an operator drains the node. The caller must then stop the node.
-    pub fn new(api: ApiState, metrics: Arc<MetricsRecorder>, drain: CancellationToken) -> Self {
+    pub fn new(
+        api: ApiState,
+        render_metrics: impl Fn() -> String + Send + Sync + 'static,
+        drain: CancellationToken,
+    ) -> Self {
         Self {
             api,
-            metrics,
+            render_metrics: Arc::new(render_metrics),
             rendering: Arc::default(),
             drain,
             log_filter: None,

@@ -148,9 +148,10 @@ impl BoundListeners {
         };
         let state = ApiState::new(engine.clone(), api);
         let drain_requested = CancellationToken::new();
+        let metrics = process.metrics.clone();
         let operations = OpsState::new(
             state.clone(),
-            process.metrics.clone(),
+            move || metrics.render(),
             drain_requested.clone(),
         )
         .with_log_filter(process.log_filter.clone());

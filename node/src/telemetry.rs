@@ -13,7 +13,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, reload};
-use zajil_api::{ACCESS_LOG, LogFilter, MetricsRecorder};
+use zajil_api::{ACCESS_LOG, LogFilter};
 use zajil_model::time::Timestamp;
 use zajil_node_host::COMMIT;
 use zajil_node_host::settings::schema::ValueKind;
@@ -21,7 +21,11 @@ use zajil_node_host::settings::schema::ValueKind;
 use crate::config::{LogConfig, LogFormat};
 use crate::systemd::journal;
 
+mod histogram;
 mod process;
+mod recorder;
+
+pub use recorder::MetricsRecorder;
 
 const BUILD: &str = "zajil_build_info";
 const STARTED: &str = "zajil_start_time_seconds";

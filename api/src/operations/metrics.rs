@@ -7,7 +7,7 @@ use zajil_contract::operations::{
 };
 use zajil_contract::route::File;
 
-use super::{OpsCall, batch_metrics, cpu_time, instance_metrics, key_metrics};
+use super::{OpsCall, batch_metrics, instance_metrics, key_metrics};
 use crate::call::Reply;
 use crate::edge::error::{Answer, ApiError};
 
@@ -21,12 +21,8 @@ pub(super) async fn get_metrics(call: &OpsCall<GetMetrics>) -> Answer<Reply<File
     let _alone = call.state.rendering.lock().await;
     call.observe_gauges().await;
     call.metrics.set_in_flight(call.in_flight.count());
-    let recorder = call.state.metrics.clone();
-    let rendered = zajil_tasks::spawn_blocking(move || {
-        let mut page = recorder.render();
-        cpu_time::replace(&mut page, cpu_time::seconds());
-        page
-    });
+    let render = call.state.render_metrics.clone();
+    let rendered = zajil_tasks::spawn_blocking(move || render());
     rendered.await.map(text).map_err(|_| ApiError::INTERNAL)
 }
 

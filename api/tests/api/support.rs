@@ -239,7 +239,7 @@ impl TestServer {
         };
         let state = ApiState::new(engine.clone(), config);
         let drain = CancellationToken::new();
-        let operations = OpsState::new(state.clone(), Arc::default(), drain.clone());
+        let operations = OpsState::new(state.clone(), String::new, drain.clone());
         Self {
             router: zajil_api::integration_router(state),
             operations: zajil_api::operations_router(operations),

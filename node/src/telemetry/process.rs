@@ -1,6 +1,7 @@
 //! The metrics of a process that all clients of Prometheus have, such as its memory and open files.
 
 use std::fs;
+use std::time::Duration;
 
 use metrics::{Unit, counter, describe_counter, describe_gauge, gauge};
 use rustix::process::{Resource, getrlimit};
@@ -58,7 +59,7 @@ pub(super) fn describe(started_at: Timestamp) {
 
 /// A value that cannot be read, as when no further file can be opened, keeps its last state.
 pub(super) fn collect() {
-    counter!(CPU).absolute(clock_gettime(ClockId::ProcessCPUTime).tv_sec.unsigned_abs());
+    counter!(CPU).absolute(cpu_time().as_secs());
     let limit = |resource| Some(getrlimit(resource).current.unwrap_or(0));
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     for (name, value) in [
@@ -72,6 +73,21 @@ pub(super) fn collect() {
         if let Some(value) = value {
             gauge!(name).set(value as f64);
         }
+    }
+}
+
+pub(super) fn cpu_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default()
+}
+
+/// Gives the CPU time on a page of metrics its fractions of a second, if the page has that metric.
+/// The counters of the recorder are integers. They would show 0 for a node that uses little CPU.
+pub(super) fn refine_cpu_time(page: &mut String, time: Duration) {
+    let label = format!("\n{CPU} ");
+    if let Some(start) = page.find(&label) {
+        let start = start + label.len();
+        let length = page[start..].find('\n').unwrap_or(page.len() - start);
+        page.replace_range(start..start + length, &time.as_secs_f64().to_string());
     }
 }
 
@@ -95,6 +111,16 @@ fn number_in(status: &str, label: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cpu_time_has_fractions_of_seconds() {
+        let page = |time: &str| format!("a 1\nprocess_cpu_seconds_total {time}\nb 2\n");
+        let mut rendered = page("3");
+
+        refine_cpu_time(&mut rendered, Duration::from_millis(3_250));
+
+        assert_eq!(rendered, page("3.25"));
+    }
 
     #[test]
     fn status_gives_counts_and_sizes_in_bytes() {

@@ -150,7 +150,7 @@ impl Api {
             self.operations.get_or_init(|| {
                 zajil_api::operations_router(OpsState::new(
                     state,
-                    Arc::default(),
+                    String::new,
                     CancellationToken::new(),
                 ))
             })

@@ -38,7 +38,7 @@ const COUNTS: [f64; 11] = [
 ];
 
 #[derive(Debug)]
-pub(crate) struct BucketCounts {
+pub(super) struct BucketCounts {
     /// Highest value of each bucket.
     bounds: &'static [f64],
     /// Values in each bucket and in no lower one. The last count is of values above all bounds.

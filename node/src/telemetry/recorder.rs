@@ -13,6 +13,7 @@ use metrics_exporter_prometheus::{LabelSet, PrometheusBuilder, PrometheusRecorde
 use parking_lot::Mutex;
 
 use super::histogram::BucketCounts;
+use super::process;
 
 #[derive(Debug)]
 pub struct MetricsRecorder {
@@ -38,8 +39,9 @@ impl Default for MetricsRecorder {
 
 impl MetricsRecorder {
     /// Returns all metrics in the text format of Prometheus.
-    pub(super) fn render(&self) -> String {
+    pub(crate) fn render(&self) -> String {
         let mut page = self.exporter.handle().render();
+        process::refine_cpu_time(&mut page, process::cpu_time());
         // Some callers look up their histogram for each value. They must not wait for the page.
         let histograms = self.histograms.lock().clone();
         for (name, family) in histograms {

@@ -5,7 +5,7 @@ use http::Uri;
 use serde::Serialize;
 use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
-use zajil_actors::webhooks::{EventDetails, EventFormat};
+use zajil_actors::webhooks::{EventDetails, EventFormat, example_event};
 use zajil_contract::events::{DisabledData, GapData, LiftedOptOutData, OptOutData, TestData};
 use zajil_contract::opt_outs::PossibleOptOutData;
 use zajil_contract::route::INTEGRATION;
@@ -22,7 +22,6 @@ use data::{
 };
 
 mod data;
-mod example;
 mod feed;
 
 /// Initial capacity of a body, in bytes. Few bodies are larger, so most need no second allocation.
@@ -132,7 +131,7 @@ impl EventFormat for ApiEventFormat {
     }
 
     fn example(&self, format: WebhookFormat, kind: EventKind, now: Timestamp) -> Bytes {
-        match example::details(kind, now) {
+        match example_event(kind, now) {
             Some(event) => self.body(&EventDetails { format, ..event }),
             None if format == WebhookFormat::Meta => graph::webhook::test_body(),
             None => to_json(kind, now, None, TestData::default()),
@@ -236,7 +235,7 @@ mod tests {
 
     #[test]
     fn status_is_that_of_the_event_and_not_the_current_one() {
-        let mut event = example::details(EventKind::MessageRead, NOW).unwrap();
+        let mut event = example_event(EventKind::MessageRead, NOW).unwrap();
         let FeedEvent::Status(_, change) = &mut event.event else {
             panic!("a status")
         };
@@ -258,7 +257,7 @@ mod tests {
     }
 
     fn received(text: &str) -> Bytes {
-        let mut event = example::details(EventKind::MessageReceived, NOW).unwrap();
+        let mut event = example_event(EventKind::MessageReceived, NOW).unwrap();
         event.inbound.as_mut().unwrap().message.text = Some(text.into());
         format().body(&event)
     }
@@ -279,8 +278,8 @@ mod tests {
 
     #[test]
     fn event_whose_message_is_no_longer_stored_still_names_it() {
-        let mut sent = example::details(EventKind::MessageSent, NOW).unwrap();
-        let mut received = example::details(EventKind::MessageReceived, NOW).unwrap();
+        let mut sent = example_event(EventKind::MessageSent, NOW).unwrap();
+        let mut received = example_event(EventKind::MessageReceived, NOW).unwrap();
         (sent.message, received.inbound) = (None, None);
 
         let [sent, received] = [sent, received].map(|event| {

@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::engine::{Cursor, MessageRecord, StatusChange};
-use zajil_actors::feed::events::{AccountEvent, BatchReport, EventCursor, InstanceEvent};
-use zajil_actors::feed::{FeedCursor, FeedEvent};
-use zajil_actors::inbound::InboundRecord;
-use zajil_actors::media::{InboundFile, StoredMedia};
-use zajil_actors::webhooks::EventDetails;
+use zajil_actors_records::feed::events::{AccountEvent, BatchReport, EventCursor, InstanceEvent};
+use zajil_actors_records::feed::{FeedCursor, FeedEvent};
+use zajil_actors_records::inbound::InboundRecord;
+use zajil_actors_records::media::{InboundFile, StoredMedia};
 use zajil_model::batch::BatchState;
 use zajil_model::channel_templates::{
     TemplateCategory, TemplateNews, TemplateState, TemplateStatus,
@@ -35,6 +33,9 @@ use zajil_model::problem;
 use zajil_model::replies::inbound::{InboundMedia, InboundMessage, Sender};
 use zajil_model::time::Timestamp;
 use zajil_model::webhooks::{DisabledReason, EventKind, Gap, WebhookFormat};
+use zajil_storage::{Cursor, MessageRecord, StatusChange};
+
+use crate::EventDetails;
 
 /// The first of the example ids. They are as long as real ones.
 const ID: u64 = 417_295_023_104;
@@ -56,7 +57,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 const PHONE: Phone = Phone::from_number(966_501_234_567).expect("a valid number");
 
 /// Returns an example event. `None` for `endpoint.test`, which has no subject.
-pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
+pub fn example_event(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
     let event = match kind {
         EventKind::MessageReceived => AccountEvent::Received { message: MESSAGE },
         EventKind::InstanceConnected => instance_event(InstanceEvent::Connected),

@@ -22,7 +22,6 @@ mod content;
 mod create;
 mod downloads;
 mod drafts;
-mod list_columns;
 mod preview;
 mod refusals;
 mod replace;

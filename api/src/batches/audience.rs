@@ -4,12 +4,12 @@ use zajil_actors::batch::{BatchRecord, CampaignRequest, Recipients};
 use zajil_contract::batches::{self as contract, AddBatchAudience, Preview, PreviewBatchAudience};
 use zajil_contract::lists::UploadResult;
 use zajil_contract::words::ListFormat;
+use zajil_lists::MergedHeader;
 use zajil_model::batch::order::Source;
 use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
 use zajil_model::problem::Problem;
 
 use super::create::complete_batch;
-use super::list_columns::ListColumns;
 use super::preview::{Extent, PreviewedList, Trial};
 use super::sources::find_audience;
 use super::upload::{answer_upload, report_rows};
@@ -78,7 +78,7 @@ pub(super) async fn try_audience(
         .await?;
     let record = preview.record().clone();
     let mut rows = batches.audience_rows(&record, kept, &audience).await?;
-    let (mut columns, mut is_partial) = (ListColumns::default(), false);
+    let (mut columns, mut is_partial) = (MergedHeader::default(), false);
     loop {
         rows.cells.tally.survey.counts_all = true;
         let Some(block) = rows.next_block().await? else {

@@ -5,7 +5,7 @@ use futures_util::stream;
 use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder, ShownColumns};
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
-use zajil_lists::CsvCell;
+use zajil_lists::{CsvCell, MergedHeader};
 use zajil_model::access::Permission;
 use zajil_model::contacts::column::is_among;
 use zajil_model::message::lifecycle::Status;
@@ -13,7 +13,6 @@ use zajil_model::people::zone::Zone;
 use zajil_model::problem;
 
 use super::downloads::{MessageStream, csv_name};
-use super::list_columns::ListColumns;
 use super::results::{find_campaign, find_retried};
 use super::{find_record, shown_columns};
 use crate::call::{Call, Reply};
@@ -75,7 +74,7 @@ struct Report {
     shown: ShownColumns,
     /// If the columns that are shown depend on the origin of each row: the rows, for the header.
     header_rows: Option<ListOrder>,
-    columns: ListColumns,
+    columns: MergedHeader,
     flows: Option<FlowColumns>,
     /// If the report has the answers to a Flow: the rows, for the header.
     flow_rows: Option<Rows>,
@@ -146,7 +145,7 @@ impl Report {
             cells,
             header_rows: (!shown.has_all()).then(|| batches.in_list_order(batch)),
             shown,
-            columns: ListColumns::default(),
+            columns: MergedHeader::default(),
             flows,
             flow_rows,
             csv,

@@ -1,17 +1,16 @@
 //! One header for the rows of a batch, which may come from lists with different columns.
 
-use zajil_actors::batch::Cells;
-use zajil_lists::limits::MAX_COLUMNS;
+use crate::limits::MAX_COLUMNS;
 
 #[derive(Debug, Default)]
-pub(super) struct ListColumns {
+pub struct MergedHeader {
     /// At most [`MAX_COLUMNS`]. A name that a list repeats is repeated.
-    pub(super) names: Vec<String>,
+    pub names: Vec<String>,
 }
 
-impl ListColumns {
+impl MergedHeader {
     /// Puts each new column behind the one that it follows in this header.
-    pub(super) fn add<'n>(&mut self, header: impl Iterator<Item = &'n String> + Clone) {
+    pub fn add<'n>(&mut self, header: impl Iterator<Item = &'n String> + Clone) {
         if self.names.iter().eq(header.clone()) {
             return;
         }
@@ -27,8 +26,8 @@ impl ListColumns {
         }
     }
 
-    /// Returns a text for each column.
-    pub(super) fn arrange(&self, cells: Cells) -> Vec<String> {
+    /// Returns a text for each column, from texts by the names of their columns.
+    pub fn arrange(&self, cells: Vec<(String, String)>) -> Vec<String> {
         let mut texts = vec![String::new(); self.names.len()];
         let mut is_used = vec![false; self.names.len()];
         for (name, text) in cells {

@@ -38,7 +38,6 @@ mod update;
 mod upload;
 pub(crate) mod view;
 mod warnings;
-mod zone_warnings;
 
 pub(crate) fn serve(router: &mut Router) {
     drafts::serve(router);
@@ -158,7 +157,7 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
         call.warn(used_limit);
         // A scheduled batch starts without a request, and rows can follow a start.
         if command == BatchCommand::Seal {
-            call.warn(zone_warnings::of_batch(call, &view).await);
+            call.warn(warnings::of_zones(call, &view).await);
         }
         if command == BatchCommand::Resume {
             start::tell_of_pause(call, &view.record);

@@ -89,6 +89,7 @@ mod types;
 mod upload;
 mod watch;
 mod wording;
+mod zone_warnings;
 mod zones;
 
 pub use attempts::{Campaign, Retried};
@@ -133,6 +134,7 @@ pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
 pub use upload::{BLOCK_BYTES, BLOCK_ROWS, UploadProgress, UploadReport};
 pub use wording::Wording;
+pub use zone_warnings::zone_warnings;
 pub use zones::ZoneRows;
 
 /// Maximum number of concurrent uploads on a node. Each holds up to 1,000 rows in memory, and

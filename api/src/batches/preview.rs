@@ -6,7 +6,9 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::reading::RowBlock;
 use zajil_actors::batch::reading::{ListOrigin, RowReader, list_problem};
-use zajil_actors::batch::{BatchError, BatchPreview, NewBatch, Progress, ShownColumns};
+use zajil_actors::batch::{
+    BatchError, BatchPreview, NewBatch, Progress, ShownColumns, zone_warnings,
+};
 use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;
@@ -25,7 +27,6 @@ use super::view::show_time_zone_rows;
 use super::warnings::{
     beyond_estimates, closed_windows, of_forecast, united_states, used_daily_limit,
 };
-use super::zone_warnings;
 use crate::auth::Caller;
 use crate::call::{Call, Context};
 use crate::channel_templates::shared::Approval;
@@ -221,12 +222,7 @@ impl Trial {
         warnings.extend((preview.progress.overruled > 0).then(problem::rows_overruled));
         warnings.extend(used_daily_limit(call, preview.record(), Some(rows)).await);
         let zones = preview.zones(call.now());
-        warnings.extend(zone_warnings::of_rows(
-            preview.record(),
-            &zones,
-            people,
-            call.now(),
-        ));
+        warnings.extend(zone_warnings(preview.record(), &zones, people, call.now()));
         warnings.extend((preview.capped > 0).then(|| problem::rows_capped(preview.capped, rows)));
         let forecast = preview.forecast(call.now()).await?;
         warnings.extend(of_forecast(preview.record(), forecast, call.now()));

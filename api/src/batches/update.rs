@@ -6,7 +6,7 @@ use zajil_contract::batches::{BatchDetail, RuleFields, UpdateBatch};
 use super::retry::warning_of_rule;
 use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
-use super::{find_record, warnings, zone_warnings};
+use super::{find_record, warnings};
 use crate::call::Call;
 use crate::edge::error::Answer;
 
@@ -53,7 +53,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
     call.warn(about_retry);
     call.warn(warnings::late(&view, call.now()));
     call.warn(warnings::used_daily_limit(call, &view.record, None).await);
-    call.warn(zone_warnings::of_batch(call, &view).await);
+    call.warn(warnings::of_zones(call, &view).await);
     call.warn(warnings_of_audience(&view));
     call.warn(Box::pin(warnings::of_draft(call, &view.record)).await);
     call.confirmed_by(&barrier);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
+use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE, zone_warnings};
 use zajil_contract::time::ApiTime;
 use zajil_model::batch::{BatchState, Forecast};
 use zajil_model::id::InstanceId;
@@ -15,7 +15,6 @@ use zajil_model::time::Timestamp;
 use zajil_tasks::{join_all, try_join_all};
 
 use super::view::deleted_instances;
-use super::zone_warnings;
 use crate::state::ApiState;
 
 /// A batch that takes longer waits for a daily limit or for hours, where other batches delay it by days.
@@ -144,8 +143,16 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<Problem> {
     warnings.extend(used_daily_limit(api, &view.record, None).await);
     let beyond = beyond_estimates(api, &view.record, view.eta, view.progress.accepted);
     warnings.extend(Box::pin(beyond).await);
-    warnings.extend(zone_warnings::of_batch(api, view).await);
+    warnings.extend(of_zones(api, view).await);
     warnings
+}
+
+pub(super) async fn of_zones(api: &ApiState, view: &BatchView) -> Vec<Problem> {
+    if view.record.rules.hours.is_none() {
+        return Vec::new();
+    }
+    let people = last_people(api, &view.record).await.unwrap_or_default();
+    zone_warnings(&view.record, &view.zones, &people, api.now())
 }
 
 /// Like [`closed_windows`], for the last rows of a batch.
@@ -158,10 +165,7 @@ async fn last_windows(api: &ApiState, view: &BatchView) -> Option<Problem> {
 }
 
 /// Returns the recipients of the last rows of a batch, with their instances.
-pub(super) async fn last_people(
-    api: &ApiState,
-    record: &BatchRecord,
-) -> Option<Vec<(InstanceId, Address)>> {
+async fn last_people(api: &ApiState, record: &BatchRecord) -> Option<Vec<(InstanceId, Address)>> {
     let batches = api.batches();
     let page = batches.messages(record.account, record.id, None, None, SAMPLED_PEOPLE);
     let messages = page.await.ok()?.messages.into_iter();

@@ -1,6 +1,5 @@
 //! Warnings about rows whose sending hours may follow another clock than their recipient's.
 
-use zajil_actors::batch::{BatchRecord, BatchView, ZoneRows};
 use zajil_model::batch::hours::SendingHours;
 use zajil_model::id::InstanceId;
 use zajil_model::people::address::Address;
@@ -8,19 +7,10 @@ use zajil_model::people::zone::Zone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use super::warnings::last_people;
-use crate::state::ApiState;
-
-pub(super) async fn of_batch(api: &ApiState, view: &BatchView) -> Vec<Problem> {
-    if view.record.rules.hours.is_none() {
-        return Vec::new();
-    }
-    let people = last_people(api, &view.record).await.unwrap_or_default();
-    of_rows(&view.record, &view.zones, &people, api.now())
-}
+use crate::{BatchRecord, ZoneRows};
 
 /// `zones` count all rows, and `people` are some of them.
-pub(super) fn of_rows(
+pub fn zone_warnings(
     record: &BatchRecord,
     zones: &[ZoneRows],
     people: &[(InstanceId, Address)],

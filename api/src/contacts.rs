@@ -24,18 +24,14 @@ use crate::call::router::Router;
 use crate::call::{Call, Context, Reply};
 use crate::edge::error::{Answer, ApiError};
 
-mod cells;
 mod column_deletion;
 mod columns;
 mod export;
-mod group_column;
 mod groups;
 mod import;
-mod layout;
 mod matching;
 mod members;
 mod noes;
-mod row;
 mod scan;
 
 pub(crate) fn serve(router: &mut Router) {

@@ -17,6 +17,7 @@ mod block;
 mod change;
 pub mod column;
 mod edit;
+pub mod group_column;
 mod groups;
 pub mod import;
 pub mod recount;

@@ -3,6 +3,7 @@
 
 mod block;
 mod columns;
+pub mod contacts;
 mod recipient;
 mod rows;
 mod survey;

@@ -1,25 +1,15 @@
 //! The names that the columns of contacts have, and those that they cannot have.
 
-use zajil_actors::batch::reading::{CONTACT_GROUPS, OPT_OUT_SCOPE};
+use zajil_actors::batch::reading::contacts::check_column_name;
 use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};
 use zajil_contract::lists::Conditions;
 use zajil_lists::quoted;
 use zajil_model::contacts::STANDARD;
-use zajil_model::contacts::column::{Columns, are_same, is_among, is_consent};
-use zajil_model::problem::{self, Problem};
+use zajil_model::contacts::column::{Columns, are_same};
+use zajil_model::problem;
 
 use crate::call::{Call, Context};
 use crate::edge::error::{Answer, ApiError};
-
-/// An export with such a column would not read back. The empty name also stands for `#` and `%`.
-const RESERVED: [&str; 6] = [
-    "",
-    "phone",
-    "recipient",
-    "group_id",
-    CONTACT_GROUPS,
-    OPT_OUT_SCOPE,
-];
 
 pub(super) async fn list_contact_columns(
     call: &Call<ListContactColumns>,
@@ -59,22 +49,11 @@ pub(super) async fn check_conditions(call: &Context, only: Option<&Conditions>) 
     Ok(())
 }
 
-/// A contact keeps its answers about consent apart, so that no change of a column lifts a no.
-pub(super) fn check_name(name: &str) -> Result<(), Problem> {
-    if is_among(name, &RESERVED) {
-        Err(problem::contact_column_reserved(name))
-    } else if is_consent(name) {
-        Err(problem::contact_column_is_consent(name))
-    } else {
-        Ok(())
-    }
-}
-
 /// Checks the field `columns` of a request. The engine checks the limits.
 pub(super) fn check(given: Option<ContactColumns>) -> Answer<Columns> {
     let given = given.unwrap_or_default().0;
     for (name, _) in given.iter().filter(|(_, text)| !text.is_empty()) {
-        check_name(name).map_err(|error| ApiError::field("columns", error))?;
+        check_column_name(name).map_err(|error| ApiError::field("columns", error))?;
     }
     Ok(given.into_iter().collect())
 }

@@ -1,23 +1,21 @@
 //! Route that downloads contacts as CSV, in the columns that an import reads.
 
 use futures_util::stream;
+use zajil_actors::batch::reading::contacts::EXPORT_COLUMNS;
 use zajil_actors::contacts::Selection;
 use zajil_contract::contacts::ExportContacts;
 use zajil_contract::route::File;
 use zajil_model::contacts::column::are_same;
 use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
-use zajil_model::contacts::{Contact, ContactGroup};
+use zajil_model::contacts::{Contact, ContactGroup, group_column};
 use zajil_model::id::ContactId;
 use zajil_model::reports::download_name::download_name;
 
-use super::{choice, columns, group_column};
+use super::{choice, columns};
 use crate::call::{Call, Reply};
 use crate::edge::error::{Answer, ApiError};
 use crate::edge::response::{StreamError, streamed};
 use crate::lists::csv_text::{CsvText, broken};
-
-/// The other columns of the account follow these.
-pub(super) const COLUMNS: [&str; 4] = ["phone", "name", "label", group_column::NAME];
 
 struct Export {
     selection: Selection,
@@ -71,7 +69,7 @@ impl Export {
     async fn write_next(&mut self) -> Result<bool, StreamError> {
         if self.before.is_none() {
             self.csv.write(
-                COLUMNS
+                EXPORT_COLUMNS
                     .into_iter()
                     .chain(self.columns.iter().map(String::as_str))
                     .chain(self.has_answers.then_some(ANSWERS_COLUMN)),

@@ -1,8 +1,9 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
+use zajil_actors::batch::reading::contacts::ContactReader;
 use zajil_actors::contacts::{Decisions, ImportEffect, ListRow, Mode, RowContent};
 use zajil_contract::contacts::{
-    ImportContacts, ImportedContacts, PreviewContactImport, SkippedColumns,
+    ImportContacts, ImportedContacts, MAX_WORDS, PreviewContactImport, SkippedColumns,
 };
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListOptions, Row};
@@ -12,10 +13,7 @@ use zajil_model::contacts::import::{ImportCounts, ImportOptions};
 use zajil_model::people::phone::Country;
 use zajil_model::problem::{self, Problem};
 
-use super::cells::CellReview;
-use super::layout::Layout;
 use super::noes;
-use super::row::ContactReader;
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context};
 use crate::edge::error::Answer;
@@ -107,11 +105,8 @@ async fn run(
     let tag = ImportTag::of(import_id.unwrap_or(&call.now().to_string()));
     let only = filter(Some(&request.only), request.date_order);
     let mut import = Import::of_contacts(country, only, tag, asked.clone());
-    let mut reader = ContactReader {
-        layout: Layout::new(request.skip_columns.unwrap_or_default().0),
-        cells: CellReview::new(request.date_order),
-        faulty: Vec::new(),
-    };
+    let skip_columns = request.skip_columns.unwrap_or_default().0;
+    let mut reader = ContactReader::new(skip_columns, request.date_order, MAX_WORDS);
     let options = ImportOptions {
         import: tag,
         updates_names: request.update_names == Some(true),

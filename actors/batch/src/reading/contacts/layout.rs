@@ -1,23 +1,36 @@
 //! Decides what an import of contacts does with each column of its list.
 
-use zajil_actors::batch::reading::note_name;
-use zajil_model::contacts::column::{ContactColumn, are_same, is_time_zone};
+use zajil_model::contacts::column::{ContactColumn, are_same, is_among, is_consent, is_time_zone};
 use zajil_model::problem::{self, Problem};
 
-use super::{columns, export, group_column};
+use crate::reading::{CONTACT_GROUPS, OPT_OUT_SCOPE, note_name};
 
-#[derive(Default)]
-pub(super) struct Layout {
+/// The first columns of an export. The other columns of the account follow these.
+pub const EXPORT_COLUMNS: [&str; 4] = ["phone", "name", "label", CONTACT_GROUPS];
+
+/// An export with such a column would not read back. The empty name also stands for `#` and `%`.
+const RESERVED: [&str; 6] = [
+    "",
+    "phone",
+    "recipient",
+    "group_id",
+    CONTACT_GROUPS,
+    OPT_OUT_SCOPE,
+];
+
+#[derive(Debug, Default)]
+pub struct Layout {
     /// Those of the last row. Nearly all rows have the same, so they are looked up once.
     pub(super) columns: Vec<ListColumn>,
-    pub(super) kept: Vec<String>,
-    pub(super) ignored: Vec<String>,
+    pub kept: Vec<String>,
+    pub ignored: Vec<String>,
     /// The columns that `skip_columns` has left out, as the list spells them.
-    pub(super) skipped: Vec<String>,
+    pub skipped: Vec<String>,
     skip_columns: Vec<String>,
-    pub(super) has_rows: bool,
+    pub has_rows: bool,
 }
 
+#[derive(Debug)]
 pub(super) struct ListColumn {
     pub(super) name: String,
     /// The field of the contact that this column fills, alone or with others.
@@ -48,7 +61,7 @@ impl Layout {
         {
             return;
         }
-        let own = &export::COLUMNS[1..];
+        let own = &EXPORT_COLUMNS[1..];
         let is_export = names().take(own.len()).eq(own.iter().copied());
         self.columns.clear();
         for name in names() {
@@ -72,7 +85,7 @@ impl Layout {
 
     /// Fails if `skip_columns` names a column that no row has had. With a misspelt name, the import
     /// would store just what it should not.
-    pub(super) fn check_skipped(&self) -> Result<(), Problem> {
+    pub fn check_skipped(&self) -> Result<(), Problem> {
         let is_unknown = |name: &&String| !self.skipped.iter().any(|found| are_same(found, name));
         match self.skip_columns.iter().find(is_unknown) {
             Some(name) if self.has_rows => {
@@ -90,7 +103,7 @@ impl Layout {
             name: name.to_owned(),
             // Without a column `First name`, the contact still has its whole name.
             field: field.filter(|_| !(is_skipped && is_whole_field)),
-            has_groups: !is_skipped && are_same(name, group_column::NAME),
+            has_groups: !is_skipped && are_same(name, CONTACT_GROUPS),
             has_zones: is_time_zone(name),
             is_skipped,
             is_kept: false,
@@ -100,7 +113,7 @@ impl Layout {
                 .columns
                 .iter()
                 .any(|earlier| are_same(&earlier.name, name));
-            column.is_kept = !is_repeated && columns::check_name(name).is_ok();
+            column.is_kept = !is_repeated && check_column_name(name).is_ok();
             note_name(
                 if column.is_kept {
                     &mut self.kept
@@ -111,5 +124,16 @@ impl Layout {
             );
         }
         column
+    }
+}
+
+/// A contact keeps its answers about consent apart, so that no change of a column lifts a no.
+pub fn check_column_name(name: &str) -> Result<(), Problem> {
+    if is_among(name, &RESERVED) {
+        Err(problem::contact_column_reserved(name))
+    } else if is_consent(name) {
+        Err(problem::contact_column_is_consent(name))
+    } else {
+        Ok(())
     }
 }

@@ -4,12 +4,11 @@
 //! A cell such as `Regulars | Staff` has the names with a bar between them. A bar within a name is
 //! doubled. A group without a name is written as its id, which no name can be.
 
-pub(super) use zajil_actors::batch::reading::CONTACT_GROUPS as NAME;
-use zajil_model::contacts::ContactGroup;
+use super::ContactGroup;
 
 const SEPARATOR: &str = " | ";
 
-pub(super) fn cell(ids: impl Iterator<Item = i64>, groups: &[ContactGroup]) -> String {
+pub fn cell(ids: impl Iterator<Item = i64>, groups: &[ContactGroup]) -> String {
     let name = |id: i64| match groups.iter().find(|group| group.id == id) {
         Some(group) => group.name.replace('|', "||"),
         None => id.to_string(),
@@ -17,7 +16,7 @@ pub(super) fn cell(ids: impl Iterator<Item = i64>, groups: &[ContactGroup]) -> S
     Vec::from_iter(ids.map(name)).join(SEPARATOR)
 }
 
-pub(super) fn names(cell: &str) -> Vec<String> {
+pub fn names(cell: &str) -> Vec<String> {
     let names = cell.split(SEPARATOR).map(str::trim);
     let names = names.filter(|name| !name.is_empty());
     names.map(|name| name.replace("||", "|")).collect()

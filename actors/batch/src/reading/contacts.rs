@@ -1,27 +1,43 @@
 //! Reads a row of a list as a contact.
 
-use zajil_actors::batch::reading::note_name;
-use zajil_actors::batch::{NewRow, RowErrors};
-use zajil_contract::contacts::MAX_WORDS;
 use zajil_lists::Row;
-use zajil_model::contacts::NewContact;
-use zajil_model::contacts::column::{Columns, ContactColumn, declines_offers, person_name};
+use zajil_model::contacts::column::{
+    Columns, ContactColumn, DateOrder, declines_offers, person_name,
+};
+use zajil_model::contacts::{NewContact, group_column};
 use zajil_model::problem::{self, Problem};
 
-use super::cells::CellReview;
-use super::group_column;
-use super::layout::Layout;
+use super::{CONTACT_GROUPS, note_name};
+use crate::{NewRow, RowErrors};
 
-pub(super) struct ContactReader {
-    pub(super) layout: Layout,
-    pub(super) cells: CellReview,
+mod cells;
+mod layout;
+
+pub use cells::CellReview;
+pub use layout::{EXPORT_COLUMNS, Layout, check_column_name};
+
+#[derive(Debug)]
+pub struct ContactReader {
+    pub layout: Layout,
+    pub cells: CellReview,
     /// Columns in which a cell has an error value.
-    pub(super) faulty: Vec<String>,
+    pub faulty: Vec<String>,
+    /// Maximum length of a name, a label and the name of a group.
+    max_words: usize,
 }
 
 impl ContactReader {
+    pub fn new(skip_columns: Vec<String>, order: Option<DateOrder>, max_words: usize) -> Self {
+        Self {
+            layout: Layout::new(skip_columns),
+            cells: CellReview::new(order),
+            faulty: Vec::new(),
+            max_words,
+        }
+    }
+
     /// Notes the columns of a row, before it is read or left out.
-    pub(super) fn prepare(&mut self, row: &Row) {
+    pub fn prepare(&mut self, row: &Row) {
         let Ok(content) = &row.content else { return };
         self.layout.adopt(&content.variables);
         for (name, _) in &content.flagged.faulty {
@@ -31,7 +47,7 @@ impl ContactReader {
         }
     }
 
-    pub(super) fn read(&mut self, row: &NewRow) -> Result<NewContact, RowErrors> {
+    pub fn read(&mut self, row: &NewRow) -> Result<NewContact, RowErrors> {
         let texts = row.variables.iter().map(|(_, text)| text.trim());
         let cells = self.layout.columns.iter().zip(texts);
         let cell = |wanted| {
@@ -61,17 +77,20 @@ impl ContactReader {
         let no_phone = || refusal("recipient", problem::contact_needs_phone());
         let group = cell(ContactColumn::GroupId).map(str::parse).transpose();
         let phone = row.recipient.phone().ok_or_else(no_phone)?;
+        let label = cell(ContactColumn::Label).map(str::to_owned);
+        self.check_lengths("name", name.as_slice())?;
+        self.check_lengths("label", label.as_slice())?;
         Ok(NewContact {
             phone,
-            name: limited("name", name)?,
-            label: limited("label", cell(ContactColumn::Label).map(str::to_owned))?,
+            name,
+            label,
             group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,
             columns,
         })
     }
 
     /// Returns the columns that are not stored, and in which the row has a text.
-    pub(super) fn skipped_texts(&self, row: &NewRow) -> Vec<String> {
+    pub fn skipped_texts(&self, row: &NewRow) -> Vec<String> {
         let cells = self.layout.columns.iter().zip(&row.variables);
         let skipped =
             cells.filter(|(column, (_, text))| column.is_skipped && !text.trim().is_empty());
@@ -80,7 +99,7 @@ impl ContactReader {
 
     /// Returns the cells that say no to a question, of a row that the filter leaves out. They
     /// replace the contact's earlier yes, by which a filter would otherwise still find it.
-    pub(super) fn declining_cells(&self, cells: &[(String, String)]) -> Columns {
+    pub fn declining_cells(&self, cells: &[(String, String)]) -> Columns {
         let is_kept = |name: &str| self.layout.kept.iter().any(|kept| kept == name);
         let cells = cells.iter().map(|(name, text)| (name, text.trim()));
         cells
@@ -89,30 +108,23 @@ impl ContactReader {
     }
 
     /// Returns the names in the column that an export writes for the groups of a contact.
-    pub(super) fn group_names(&self, row: &NewRow) -> Result<Vec<String>, RowErrors> {
+    pub fn group_names(&self, row: &NewRow) -> Result<Vec<String>, RowErrors> {
         let mut cells = self.layout.columns.iter().zip(&row.variables);
         let cell = cells.find(|(column, _)| column.has_groups);
         let names = cell
             .map(|(_, (_, text))| group_column::names(text))
             .unwrap_or_default();
-        if names.iter().any(|name| name.chars().count() > MAX_WORDS) {
-            return Err(refusal(
-                group_column::NAME,
-                problem::more_characters_than(MAX_WORDS),
-            ));
-        }
+        self.check_lengths(CONTACT_GROUPS, &names)?;
         Ok(names)
     }
-}
 
-fn limited(field: &str, text: Option<String>) -> Result<Option<String>, RowErrors> {
-    if text
-        .as_ref()
-        .is_some_and(|text| text.chars().count() > MAX_WORDS)
-    {
-        return Err(refusal(field, problem::more_characters_than(MAX_WORDS)));
+    fn check_lengths(&self, field: &str, texts: &[String]) -> Result<(), RowErrors> {
+        let most = self.max_words;
+        if texts.iter().any(|text| text.chars().count() > most) {
+            return Err(refusal(field, problem::more_characters_than(most)));
+        }
+        Ok(())
     }
-    Ok(text)
 }
 
 fn refusal(field: &str, rule: Problem) -> RowErrors {

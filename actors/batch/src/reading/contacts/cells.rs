@@ -9,8 +9,8 @@ use zajil_model::problem::{self, Problem};
 use super::layout::ListColumn;
 
 /// Each warning names its first case.
-#[derive(Default)]
-pub(super) struct CellReview {
+#[derive(Debug, Default)]
+pub struct CellReview {
     order: Option<DateOrder>,
     unclear_date: Option<Problem>,
     unknown_zone: Option<Problem>,
@@ -51,7 +51,7 @@ impl CellReview {
         text.into()
     }
 
-    pub(super) fn warnings(self) -> impl Iterator<Item = Problem> {
+    pub fn warnings(self) -> impl Iterator<Item = Problem> {
         [self.unclear_date, self.unknown_zone].into_iter().flatten()
     }
 }

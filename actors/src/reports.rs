@@ -20,6 +20,7 @@ use crate::batch::Batches;
 use crate::directory::Directory;
 use crate::runtime::context::NodeContext;
 
+pub mod campaigns;
 mod copy;
 mod earlier;
 pub mod kept;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::try_join;
 use zajil_actors::engine::{Breakdown, Figures};
+use zajil_actors::reports::campaigns::{self, DatedFigures};
 use zajil_contract::instances::InstanceName;
 use zajil_contract::reports::{
     DownloadPeriodReport, GetPeriodReport, MAX_REPORT_DAYS, PeriodReport, ReportAmount,
@@ -24,10 +25,9 @@ use crate::edge::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, instances_with_deleted};
 use crate::lists::csv_text::CsvText;
 use crate::stats::counts;
-use crate::stats::period::{DatedFigures, bill_of, query_of, sum_of};
+use crate::stats::period::{bill_of, query_of, sum_of};
 use sent::SentPeriod;
 
-pub(crate) mod campaigns;
 pub(crate) mod conversions;
 pub(crate) mod overview;
 pub(crate) mod sent;

@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors::engine::{Breakdown, Origin};
+use zajil_actors::reports::campaigns::{Campaigns, DatedFigures, Row};
 use zajil_actors::reports::{PeriodQuery, SentTotals};
 use zajil_contract::reports::{ReportDay, ReportFigures};
 use zajil_contract::time::ApiDay;
+use zajil_model::id::BatchId;
 use zajil_model::reports::period::Period;
 use zajil_model::reports::results::Prices;
 use zajil_model::time::Day;
 use zajil_tasks::boxed;
 
-use super::campaigns::{Campaigns, Row};
 use super::show_figures;
 use crate::auth::Caller;
+use crate::batches::may_use;
 use crate::edge::error::Answer;
-use crate::stats::period::DatedFigures;
 
 pub(crate) struct SentPeriod {
     pub(crate) breakdown: Breakdown,
@@ -34,7 +35,7 @@ impl SentPeriod {
         let mut batches = BTreeSet::from_iter(breakdown.batches());
         batches.extend(waiting.keys().filter_map(|origin| origin.batch()));
         Ok(Self {
-            campaigns: Campaigns::read(caller, batches).await?,
+            campaigns: read_campaigns(caller, batches).await?,
             is_running: period.contains(caller.now().day()),
             breakdown,
             period,
@@ -87,4 +88,12 @@ impl SentPeriod {
         let Period { from, to } = self.period;
         (from.0..to.0).map(Day).map(show).collect()
     }
+}
+
+pub(super) async fn read_campaigns(caller: &Caller, ids: BTreeSet<BatchId>) -> Answer<Campaigns> {
+    let may_see = |record: &_| may_use(caller, record);
+    Ok(caller
+        .reports()
+        .campaigns(caller.account, ids, &may_see)
+        .await?)
 }

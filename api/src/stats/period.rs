@@ -4,18 +4,15 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use zajil_actors::engine::{Figures, TotalsFilter};
+use zajil_actors::reports::campaigns::DatedFigures;
 use zajil_actors::reports::{PeriodQuery, PeriodScope};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::reports::results::{Bill, Prices};
-use zajil_model::time::Day;
 
 use crate::auth::{Caller, Identity};
 use crate::edge::error::Answer;
 use crate::instances::lookup::counted_ids;
-
-/// Some messages, and a day that has the prices of the day on which they count.
-pub(crate) type DatedFigures<'a> = (Day, &'a Figures);
 
 /// Returns the query for all days, and the prices for its result. `instances` are all that the
 /// caller may use, including deleted ones.

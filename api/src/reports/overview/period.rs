@@ -13,7 +13,7 @@ use crate::call::Call;
 use crate::cost::show_cost;
 use crate::edge::error::Answer;
 use crate::instances::lookup::instances_with_deleted;
-use crate::reports::campaigns::Campaigns;
+use crate::reports::sent::read_campaigns;
 use crate::state::Counted;
 use crate::stats::counts;
 use crate::stats::period::{bill_of, draft_messages, query_of, sum_of};
@@ -34,7 +34,7 @@ async fn count(caller: &Caller, from: Day) -> Answer<Counted<PeriodFigures>> {
     query.from = Some(from);
     let totals = caller.reports().accepted(&query).await?;
     let drafts = draft_messages(caller, &query).await?;
-    let campaigns = Campaigns::read(caller, totals.batches().into_iter().collect()).await?;
+    let campaigns = read_campaigns(caller, totals.batches().into_iter().collect()).await?;
     let campaigns = campaigns.rows(&totals, &BTreeMap::new());
     let parts = totals.parts();
     let sum = sum_of(&parts);

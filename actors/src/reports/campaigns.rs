@@ -3,33 +3,38 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use zajil_actors::engine::{Breakdown, Origin};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::retry::RetryOf;
-use zajil_model::id::BatchId;
+use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::reports::results::{AttemptCounts, not_reached};
 use zajil_model::time::Day;
+use zajil_storage::StoreError;
+use zajil_storage::query::{Breakdown, Figures, Origin};
 
-use crate::auth::Caller;
-use crate::batches::may_use;
-use crate::edge::error::Answer;
-use crate::stats::period::DatedFigures;
+use super::Reports;
 
 /// Batches that are in memory at a time. One can name thousands of instances.
 const READ_TOGETHER: usize = 100;
 
-/// What a report needs of the batches that it names.
-pub(crate) struct Campaigns(BTreeMap<BatchId, Heading>);
+/// Some messages, and a day that has the prices of the day on which they count.
+pub type DatedFigures<'a> = (Day, &'a Figures);
 
-pub(crate) struct Row<'a> {
-    pub(crate) id: Option<BatchId>,
-    pub(crate) name: String,
-    pub(crate) has_started: bool,
-    pub(crate) is_single_messages: bool,
-    pub(crate) parts: Vec<DatedFigures<'a>>,
-    pub(crate) not_reached: u64,
+/// What a report needs of the batches that it names.
+#[derive(Debug)]
+pub struct Campaigns(BTreeMap<BatchId, Heading>);
+
+#[derive(Debug)]
+pub struct Row<'a> {
+    pub id: Option<BatchId>,
+    pub name: String,
+    pub has_started: bool,
+    pub is_single_messages: bool,
+    pub parts: Vec<DatedFigures<'a>>,
+    pub not_reached: u64,
 }
 
+#[derive(Debug)]
 struct Heading {
     name: String,
     has_started: bool,
@@ -43,15 +48,20 @@ struct Attempts<'a> {
     counts: BTreeMap<Origin, AttemptCounts>,
 }
 
-impl Campaigns {
-    /// Also reads the batches that these retry. Leaves out those that the caller may not see.
-    pub(crate) async fn read(caller: &Caller, batches: BTreeSet<BatchId>) -> Answer<Self> {
+impl Reports {
+    /// Also reads the batches that these retry. Leaves out those that `may_see` refuses.
+    pub async fn campaigns(
+        &self,
+        account: AccountId,
+        batches: BTreeSet<BatchId>,
+        may_see: &(dyn Fn(&BatchRecord) -> bool + Sync),
+    ) -> Result<Campaigns, StoreError> {
         let (mut found, mut wanted) = (BTreeMap::new(), Vec::from_iter(batches.iter().copied()));
         let mut asked = batches;
         while !wanted.is_empty() {
             let ids = wanted.split_off(wanted.len().saturating_sub(READ_TOGETHER));
-            let records = caller.batches().records(caller.account, ids).await?;
-            for record in records.into_iter().filter(|record| may_use(caller, record)) {
+            let records = self.batches.records(account, ids).await?;
+            for record in records.into_iter().filter(may_see) {
                 let source = record.retry_of.map(|retry| retry.batch);
                 wanted.extend(source.filter(|id| asked.insert(*id)));
                 let heading = Heading {
@@ -62,22 +72,20 @@ impl Campaigns {
                 found.insert(record.id, heading);
             }
         }
-        Ok(Self(found))
+        Ok(Campaigns(found))
     }
+}
 
+impl Campaigns {
     /// Whether these are the messages of a batch that has not started.
-    pub(crate) fn is_draft(&self, origin: Origin) -> bool {
+    pub fn is_draft(&self, origin: Origin) -> bool {
         self.heading(origin).is_some_and(|batch| !batch.has_started)
     }
 
     /// Returns the campaigns, newest first, then the unlisted ones together, and then the single
     /// messages. Every message is in exactly one row. People who are `waiting` for a retry do not
     /// count as not reached.
-    pub(crate) fn rows<'a>(
-        &self,
-        totals: &'a Breakdown,
-        waiting: &BTreeMap<Origin, u64>,
-    ) -> Vec<Row<'a>> {
+    pub fn rows<'a>(&self, totals: &'a Breakdown, waiting: &BTreeMap<Origin, u64>) -> Vec<Row<'a>> {
         let mut by_campaign = BTreeMap::<Origin, Attempts<'_>>::new();
         for ((origin, day), figures) in &totals.by_origin {
             let attempts = by_campaign
@@ -157,7 +165,7 @@ impl Campaigns {
 impl Row<'_> {
     /// Puts the people who were not reached on the last days with losses, because a retry repairs
     /// earlier ones.
-    pub(crate) fn not_reached_by_day(&self) -> impl Iterator<Item = (Day, u64)> {
+    pub fn not_reached_by_day(&self) -> impl Iterator<Item = (Day, u64)> {
         let (mut parts, mut left) = (self.parts.clone(), self.not_reached);
         parts.sort_by_key(|(day, _)| *day);
         parts.into_iter().rev().map(move |(day, figures)| {

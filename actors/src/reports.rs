@@ -24,6 +24,7 @@ pub mod campaigns;
 mod copy;
 mod earlier;
 pub mod kept;
+pub mod listing;
 
 #[derive(Clone, derive_more::Debug)]
 #[debug("Reports")]

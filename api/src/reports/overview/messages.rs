@@ -2,19 +2,16 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::ops::Range;
 
 use zajil_actors::batch::BatchRecord;
-use zajil_actors::engine::{
-    DayFilter, ListFilter, ListRequest, MessageRecord, Totals, TotalsFilter,
-};
+use zajil_actors::engine::{DayFilter, Totals, TotalsFilter};
+use zajil_actors::reports::listing::{Listing, ListingQuery, time_of};
 use zajil_contract::overview::{Figure, ListSentMessages, SentMessages};
 use zajil_contract::page::{PageSize, PairsCursor};
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::refusal::Failure;
 use zajil_model::reports::results::{ButtonKey, MessageResult};
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Day;
 
 use crate::batches::results::ButtonLabels;
 use crate::call::Call;
@@ -23,39 +20,13 @@ use crate::edge::error::Answer;
 use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::messages::login_codes::LoginCodes;
 use crate::messages::view::show_message_summary;
-use crate::state::ApiState;
 use retries::MergedRows;
 
-mod merge;
 mod retries;
 mod templates;
 
-struct Query {
-    figure: Option<Figure>,
-    batch: Option<BatchId>,
-    button: Option<String>,
-    failure: Option<Failure>,
-    is_skipped: Option<bool>,
-    days: Range<Day>,
-    client_ref: Option<String>,
-    limit: usize,
-    cursor: Vec<[u64; 2]>,
-}
-
-struct Listing<'a> {
-    api: &'a ApiState,
-    account: AccountId,
-    query: Query,
-    /// Its day is set for each read.
-    wanted: DayFilter,
-    totals: Totals,
-}
-
-/// Messages, and the cursor of the next page.
-type Found = (Vec<MessageRecord>, Option<String>);
-
 pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<SentMessages> {
-    let (query, account) = (Query::of(call), call.account);
+    let (query, account) = (query_of(call), call.account);
     let batch = match query.batch {
         Some(id) => Some(call.batches().record(account, id).await?),
         None => None,
@@ -88,14 +59,15 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
         totals = call.batches().totals(batch).await?;
     }
     let listing = Listing {
-        api: call,
+        batches: call.batches(),
+        queries: call.queries(),
         account,
-        wanted: query.wanted(batch.as_ref(), &totals),
+        wanted: wanted(call, batch.as_ref(), &totals),
         query,
         totals,
     };
     let (mut messages, next_cursor) = match (&merged, &listing.query.client_ref) {
-        (Some(merged), _) => Box::pin(listing.by_row(merged)).await?,
+        (Some(merged), _) => Box::pin(listing.by_row(&merged.retried, merged.instance)).await?,
         (None, None) => listing.by_day().await?,
         (None, Some(_)) => listing.by_id(filter.instances).await?,
     };
@@ -128,114 +100,59 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
             .collect(),
         templates: templates::of(call, &messages).await?,
         total: batch.map(|_| listing.total()),
-        next_cursor,
+        next_cursor: next_cursor.map(PairsCursor::text),
     })
 }
 
-impl Query {
-    fn of(call: &Call<ListSentMessages>) -> Self {
-        let query = &call.query;
-        let code = query.code.unwrap_or_default().0 as u32;
-        Self {
-            figure: query.status,
-            batch: query.batch_id,
-            button: query.button.clone(),
-            failure: query.reason.map(|reason| Failure { reason, code }),
-            is_skipped: query.skipped,
-            days: query.from.unwrap_or_default()..query.to.unwrap_or(Day(i32::MAX)),
-            client_ref: query.client_ref.as_deref().map(str::to_owned),
-            limit: PageSize::or_default(query.per_page),
-            cursor: query.cursor.clone().unwrap_or_default().0,
-        }
-    }
-
-    fn wanted(&self, batch: Option<&BatchRecord>, totals: &Totals) -> DayFilter {
-        let mut wanted = DayFilter {
-            statuses: Status::ALL.into(),
-            failure: self.failure,
-            is_skipped: self.is_skipped,
-            ..DayFilter::default()
-        };
-        match self.figure {
-            None => {}
-            Some(Figure::Status(status)) => wanted.statuses = vec![status],
-            Some(Figure::Statuses(statuses)) => wanted.statuses = statuses.into(),
-            Some(Figure::Result(result)) => wanted.results = Some(vec![result]),
-            Some(figure @ (Figure::Taps | Figure::LastTaps)) => {
-                let labels = batch
-                    .map(|batch| ButtonLabels::of(&batch.text))
-                    .unwrap_or_default();
-                let button = self.button.as_deref();
-                let is_wanted =
-                    |key: &ButtonKey| button.is_none_or(|only| labels.counts_under(*key, only));
-                let mut first = Vec::from_iter(totals.results.taps().map(|(key, _)| key));
-                if matches!(figure, Figure::LastTaps) {
-                    let last = totals.results.last_taps().map(|(key, _)| key);
-                    wanted.last_buttons = Some(last.filter(is_wanted).collect());
-                } else {
-                    first.retain(is_wanted);
-                }
-                wanted.results = Some(first.into_iter().map(MessageResult::Tapped).collect());
-            }
-        }
-        if wanted.results.is_some() {
-            wanted.statuses.retain(|status| status.has_left());
-        }
-        wanted
+fn query_of(call: &Call<ListSentMessages>) -> ListingQuery {
+    let query = &call.query;
+    ListingQuery {
+        has_figure: query.status.is_some(),
+        batch: query.batch_id,
+        days: query.from.unwrap_or_default()..query.to.unwrap_or(Day(i32::MAX)),
+        client_ref: query.client_ref.as_deref().map(str::to_owned),
+        limit: PageSize::or_default(query.per_page),
+        cursor: query.cursor.clone().unwrap_or_default().0,
     }
 }
 
-impl Listing<'_> {
-    fn total(&self) -> u64 {
-        if let Some(buttons) = &self.wanted.last_buttons {
-            let taps = self.totals.results.last_taps();
-            let wanted = taps.filter(|(button, _)| buttons.contains(button));
-            return wanted.map(|(_, count)| count).sum();
-        }
-        match (&self.wanted.results, self.wanted.failure) {
-            (Some(results), _) => results.iter().map(|one| self.totals.results.of(*one)).sum(),
-            (None, Some(failure)) => self.totals.failures.of(failure),
-            (None, None) => self
-                .wanted
-                .count(&self.totals.all, self.totals.all_skipped()),
-        }
-    }
-
-    async fn hides(&self, batch: Option<BatchId>) -> Answer<bool> {
-        let Some(id) = batch.filter(|_| self.query.batch.is_none()) else {
-            return Ok(false);
-        };
-        Ok(self.api.batches().never_started(self.account, id).await?)
-    }
-
-    /// Filters a page in the order of ids, which is the only order that a search has.
-    async fn by_id(&self, instances: Vec<InstanceId>) -> Answer<Found> {
-        let (query, statuses) = (&self.query, &self.wanted.statuses);
-        let filter = ListFilter {
-            instances,
-            status: statuses.first().copied().filter(|_| statuses.len() == 1),
-            batch: query.batch,
-            client_ref: query.client_ref.clone(),
-            ..ListFilter::default()
-        };
-        let before = query.cursor.first().and_then(|[_, id]| MessageId::new(*id));
-        let request = ListRequest::new(filter, before, query.limit);
-        let (page, mut shown) = (self.api.queries().list(request).await?, Vec::new());
-        for record in page.messages {
-            if self.wanted.matches(&record.state)
-                && query.days.contains(&time_of(&record).day())
-                && !self.hides(record.chunk.queue.batch()).await?
-            {
-                shown.push(record);
+fn wanted(
+    call: &Call<ListSentMessages>,
+    batch: Option<&BatchRecord>,
+    totals: &Totals,
+) -> DayFilter {
+    let query = &call.query;
+    let code = query.code.unwrap_or_default().0 as u32;
+    let mut wanted = DayFilter {
+        statuses: Status::ALL.into(),
+        failure: query.reason.map(|reason| Failure { reason, code }),
+        is_skipped: query.skipped,
+        ..DayFilter::default()
+    };
+    match query.status {
+        None => {}
+        Some(Figure::Status(status)) => wanted.statuses = vec![status],
+        Some(Figure::Statuses(statuses)) => wanted.statuses = statuses.into(),
+        Some(Figure::Result(result)) => wanted.results = Some(vec![result]),
+        Some(figure @ (Figure::Taps | Figure::LastTaps)) => {
+            let labels = batch
+                .map(|batch| ButtonLabels::of(&batch.text))
+                .unwrap_or_default();
+            let button = query.button.as_deref();
+            let is_wanted =
+                |key: &ButtonKey| button.is_none_or(|only| labels.counts_under(*key, only));
+            let mut first = Vec::from_iter(totals.results.taps().map(|(key, _)| key));
+            if matches!(figure, Figure::LastTaps) {
+                let last = totals.results.last_taps().map(|(key, _)| key);
+                wanted.last_buttons = Some(last.filter(is_wanted).collect());
+            } else {
+                first.retain(is_wanted);
             }
+            wanted.results = Some(first.into_iter().map(MessageResult::Tapped).collect());
         }
-        Ok((
-            shown,
-            page.next.map(|id| PairsCursor::text([[0, id.get()]])),
-        ))
     }
-}
-
-fn time_of(record: &MessageRecord) -> Timestamp {
-    record.left_at().unwrap_or(record.chunk.created_at)
+    if wanted.results.is_some() {
+        wanted.statuses.retain(|status| status.has_left());
+    }
+    wanted
 }

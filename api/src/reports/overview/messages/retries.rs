@@ -1,19 +1,17 @@
-//! Lists the rows behind a figure of a campaign that has retries: each row once, with its best outcome.
+//! Finds the figures of a campaign that has retries, in which each row counts once.
 
 use zajil_actors::batch::{BatchRecord, Retried};
-use zajil_actors::engine::{MessageRecord, Totals, TotalsFilter};
+use zajil_actors::engine::{Totals, TotalsFilter};
 use zajil_contract::overview::ListSentMessages;
-use zajil_contract::page::PairsCursor;
-use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::id::InstanceId;
 
-use super::{Found, Listing};
 use crate::call::Call;
 use crate::edge::error::Answer;
 
 pub(super) struct MergedRows {
-    retried: Retried,
+    pub(super) retried: Retried,
     /// The instance that the query names, if any.
-    instance: Option<InstanceId>,
+    pub(super) instance: Option<InstanceId>,
     pub(super) totals: Totals,
 }
 
@@ -40,23 +38,5 @@ impl MergedRows {
             instance,
             totals,
         }))
-    }
-}
-
-impl Listing<'_> {
-    pub(super) async fn by_row(&self, merged: &MergedRows) -> Answer<Found> {
-        let before = self.query.cursor.first();
-        let before = before.and_then(|[_, id]| MessageId::new(*id));
-        let wanted = |row: &MessageRecord| {
-            self.wanted.matches(&row.state)
-                && merged.instance.is_none_or(|id| row.chunk.instance == id)
-        };
-        let batches = self.api.batches();
-        let page = batches
-            .attempts()
-            .merged_rows(&merged.retried, wanted, before, self.query.limit)
-            .await;
-        let (rows, next) = page?;
-        Ok((rows, next.map(|id| PairsCursor::text([[0, id.get()]]))))
     }
 }

@@ -3,14 +3,12 @@
 //! Each list has the order of its ids, in which a queue is sent. So no index by time is needed,
 //! which every sent message would have to write.
 
-use zajil_actors::engine::{DayFilter, ListFilter, ListPage, ListRequest};
-use zajil_contract::page::PairsCursor;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::time::Day;
+use zajil_storage::{DayFilter, ListFilter, ListPage, ListRequest, StoreError};
 use zajil_tasks::try_join_all;
 
 use super::{Found, Listing, time_of};
-use crate::edge::error::Answer;
 
 /// Lists that are read together. Each older batch of a day joins when one of them has ended.
 const MAX_MERGED: usize = 8;
@@ -29,7 +27,7 @@ struct Position {
 
 impl Listing<'_> {
     /// The cursor has the key of the list that began last, then the positions. 0 stands for none.
-    pub(super) async fn by_day(&self) -> Answer<Found> {
+    pub async fn by_day(&self) -> Result<Found, StoreError> {
         let (mut last, mut open) = self.read_cursor();
         let (mut unread, mut found) = (self.lists_after(last), Vec::new());
         for _ in 0..MAX_ROUNDS {
@@ -72,7 +70,7 @@ impl Listing<'_> {
         let positions = open
             .iter()
             .map(|at| [number(at.batch), at.before.map_or(0, MessageId::get)]);
-        let cursor = PairsCursor::text(
+        let cursor = Vec::from_iter(
             [[last.0.0 as u64, number(last.1)]]
                 .into_iter()
                 .chain(positions),
@@ -114,13 +112,18 @@ impl Listing<'_> {
             day,
             ..self.wanted.clone()
         };
-        if batch != self.query.batch && self.query.figure.is_none() {
+        if batch != self.query.batch && !self.query.has_figure {
             filter.statuses.retain(|status| status.has_left());
         }
         filter
     }
 
-    async fn read(&self, day: Day, position: &Position, limit: usize) -> Answer<ListPage> {
+    async fn read(
+        &self,
+        day: Day,
+        position: &Position,
+        limit: usize,
+    ) -> Result<ListPage, StoreError> {
         let (key, is_hidden) = ((day, position.batch), self.hides(position.batch).await?);
         let Some(totals) = self.totals.days.get(&key).filter(|_| !is_hidden) else {
             return Ok(ListPage::default());
@@ -132,6 +135,6 @@ impl Listing<'_> {
             ..ListFilter::default()
         };
         let request = ListRequest::new(filter, position.before, limit);
-        Ok(self.api.queries().list(request).await?)
+        self.queries.list(request).await
     }
 }

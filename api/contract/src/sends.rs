@@ -2,6 +2,7 @@
 
 mod bulk;
 mod interactive;
+pub mod meta_content;
 pub(crate) mod options;
 mod raw;
 mod readers;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use zajil_contract::graph::decode_content;
 use zajil_contract::json::JsonValue;
+use zajil_contract::sends::meta_content::{self, Reading};
 use zajil_contract::sends::{SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_templates::{ChannelTemplate, TemplateSlots};
@@ -24,10 +25,6 @@ use crate::media::choice::FileChoice;
 use crate::outgoing::channel_rules::channel_of;
 use crate::outgoing::find_instance;
 use crate::state::ApiState;
-
-mod known;
-
-use known::Reading;
 
 /// Maximum size of the JSON in bytes: four times the longest text, and room for the data of a Flow.
 const MAX_JSON: usize = 64 << 10;
@@ -104,12 +101,12 @@ impl Content {
         let has_one_field = matches!(&value, JsonValue::Object(fields) if fields.len() == 1);
         let decoded = decode_content(kind, value.clone());
         let is_encoded = decoded != value;
-        let (reading, unread) = known::read(kind, decoded, is_relayed)?;
+        let (reading, unread) = meta_content::read(kind, decoded, is_relayed)?;
         let is_device = channel_of(api, instance)?
             .capabilities(&instance.settings)
             .is_device;
         if is_device {
-            return Self::for_linked_phone(reading, unread);
+            return Self::for_linked_phone(kind, reading, unread);
         }
         let (mut purpose, mut code_ttl) = (None, None);
         let payload = match reading {
@@ -136,10 +133,19 @@ impl Content {
         })
     }
 
-    fn for_linked_phone(reading: Reading, mut unread: Vec<String>) -> Answer<Self> {
+    fn for_linked_phone(kind: &str, reading: Reading, mut unread: Vec<String>) -> Answer<Self> {
         let (payload, file) = match reading {
             Reading::Known(payload) => (payload, None),
-            Reading::File(caption, file) => (caption, Some(*file)),
+            Reading::File(caption, file) => {
+                let paths = ["id", "link", "filename"].map(|name| format!("{kind}.{name}"));
+                (
+                    caption,
+                    Some(FileChoice {
+                        choice: *file,
+                        paths,
+                    }),
+                )
+            }
             Reading::Template(_) | Reading::Unknown(_) => {
                 return Err(problem::raw_type_unsupported().into());
             }
@@ -223,8 +229,9 @@ mod tests {
 
     fn on_linked_phone(kind: &str, content: &Value) -> Answer<Content> {
         let json = content.to_string();
-        let (reading, unread) = known::read(kind, serde_json::from_str(&json).unwrap(), false)?;
-        Content::for_linked_phone(reading, unread)
+        let (reading, unread) =
+            meta_content::read(kind, serde_json::from_str(&json).unwrap(), false)?;
+        Content::for_linked_phone(kind, reading, unread)
     }
 
     #[test]

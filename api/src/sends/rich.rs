@@ -1,5 +1,6 @@
 //! Routes that send a text with buttons, a location, or contacts.
 
+use zajil_contract::sends::meta_content::MAX_REPLIES;
 use zajil_contract::sends::{
     ButtonsRequest, ContactBody, SendButtons, SendContact, SendLocation, SentShort,
 };
@@ -10,9 +11,6 @@ use zajil_model::problem;
 use super::typed::TypedSend;
 use crate::call::{Call, Reply};
 use crate::edge::error::Answer;
-
-/// Maximum number of reply buttons.
-pub(super) const MAX_REPLIES: usize = 3;
 
 pub(super) async fn send_buttons(call: &Call<SendButtons>) -> Answer<Reply<SentShort>> {
     let (body, mut message) = TypedSend::read(call).await?;

@@ -2,11 +2,6 @@
 
 use std::cell::RefCell;
 
-use zajil_contract::channel_templates::Components;
-use zajil_contract::json::JsonValue;
-use zajil_contract::media::MediaChoice;
-use zajil_contract::validate::typed::FromValue;
-use zajil_contract::validate::{FieldPath, ObjectReader, ValidationReport, field};
 use zajil_model::message::limits::{MAX_CAPTION, MAX_CONTENT, MAX_ROWS, MAX_SECTIONS};
 use zajil_model::message::{
     Button, Buttons, ContactCard, LinkButton, List, ListRow, Location, MediaKind, Payload, Section,
@@ -14,18 +9,23 @@ use zajil_model::message::{
 };
 use zajil_model::problem;
 
-use crate::edge::error::ApiError;
-use crate::media::choice::FileChoice;
-use crate::sends::rich::MAX_REPLIES;
+use crate::channel_templates::Components;
+use crate::json::JsonValue;
+use crate::media::MediaChoice;
+use crate::validate::typed::FromValue;
+use crate::validate::{FieldPath, InvalidRequest, ObjectReader, ValidationReport, field};
+
+/// Maximum number of reply buttons.
+pub const MAX_REPLIES: usize = 3;
 
 /// Meta's limit for one message.
 const MAX_CONTACTS: usize = 257;
 
 #[derive(Debug)]
-pub(super) enum Reading {
+pub enum Reading {
     Known(Payload),
     /// The caption as a text, and the file.
-    File(Payload, Box<FileChoice>),
+    File(Payload, Box<MediaChoice>),
     Template(TemplateMessage),
     /// Only the text that lists show.
     Unknown(Payload),
@@ -36,11 +36,11 @@ pub(super) enum Reading {
 /// Meta judges the content of a relayed message, so Zajil reads it only to show it, and refuses
 /// only what is neither an object nor an array. The exceptions are a template, whose name decides
 /// the purpose, and a text, whose length is its size.
-pub(super) fn read(
+pub fn read(
     kind: &str,
     content: JsonValue<'_>,
     is_relayed: bool,
-) -> Result<(Reading, Vec<String>), ApiError> {
+) -> Result<(Reading, Vec<String>), InvalidRequest> {
     let is_only_shown = is_relayed
         && !matches!(kind, "template" | "text")
         && matches!(content, JsonValue::Object(_) | JsonValue::List(_));
@@ -51,7 +51,7 @@ pub(super) fn read(
     let reading = match reading {
         Some(reading) if is_only_shown || report.is_clean() => reading,
         None if is_only_shown => Reading::Unknown(Payload::Text(kind.into())),
-        _ => return Err(ApiError::Invalid(report.problems())),
+        _ => return Err(InvalidRequest::Fields(report.problems())),
     };
     Ok((reading, report.take_ignored()))
 }
@@ -92,9 +92,8 @@ fn media(form: &mut ObjectReader<'_, '_>, kind: MediaKind) -> Reading {
         link: form.optional("link", FromValue::from_value),
         filename: form.optional("filename", field::scalar),
     };
-    let paths = ["id", "link", "filename"].map(|name| format!("{}.{name}", kind.label()));
     let caption = Payload::Text(caption.unwrap_or_default().into());
-    Reading::File(caption, Box::new(FileChoice { choice, paths }))
+    Reading::File(caption, Box::new(choice))
 }
 
 fn location(form: &mut ObjectReader<'_, '_>) -> Option<Payload> {

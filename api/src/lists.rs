@@ -8,7 +8,6 @@ use zajil_contract::batches::AnswerColumn;
 use zajil_contract::causes::Cause;
 use zajil_contract::lists::{Conditions, EqualRefusals, RefusedRowBody};
 use zajil_contract::validate::sentences_by_field;
-use zajil_lists::ListOptions;
 use zajil_model::contacts::column::{DateOrder, Filter};
 
 pub(crate) mod csv_text;
@@ -52,16 +51,16 @@ pub(crate) fn filter(only: Option<&Conditions>, order: Option<DateOrder>) -> Fil
     Filter::new(only.map_or(&[], |only| &only.0[..]), order)
 }
 
-/// Returns the options that the parameters of an upload stand for.
-pub(crate) fn list_options(
-    recipient_column: Option<&str>,
-    worksheet: Option<&str>,
-    includes_hidden_rows: bool,
-) -> ListOptions {
-    ListOptions {
-        recipient_column: recipient_column.map(str::to_owned),
-        worksheet: worksheet.map(str::to_owned),
-        includes_hidden_rows,
-        ..ListOptions::default()
-    }
+/// Returns the options that the parameters of an upload stand for. Each route has its own type of
+/// query, and its own default for `hidden_rows`.
+macro_rules! list_options {
+    ($query:expr, hidden_rows = $default:literal) => {
+        zajil_lists::ListOptions {
+            recipient_column: $query.recipient_column.as_deref().map(str::to_owned),
+            worksheet: $query.worksheet.as_deref().map(str::to_owned),
+            includes_hidden_rows: $query.hidden_rows.map_or($default, |included| included.0),
+            ..Default::default()
+        }
+    };
 }
+pub(crate) use list_options;

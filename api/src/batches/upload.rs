@@ -82,11 +82,7 @@ pub(super) async fn upload_recipients(call: &Call<UploadRecipients>) -> Answer<U
     let upload = UploadQuery {
         from_row: query.from_row,
         country: query.country,
-        options: list_options(
-            query.recipient_column.as_deref(),
-            query.worksheet.as_deref(),
-            query.hidden_rows.is_some_and(|included| included.0),
-        ),
+        options: list_options!(query, hidden_rows = false),
     };
     Box::pin(store_rows(call, call.id, upload, None, call.upload())).await
 }

@@ -35,26 +35,27 @@ struct Request {
     skip_columns: Option<SkippedColumns>,
 }
 
-pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Imported> {
-    let query = &call.query;
-    let reading = list_options(
-        query.recipient_column.as_deref(),
-        query.worksheet.as_deref(),
-        query.hidden_rows.is_some_and(|included| included.0),
-    );
-    let request = Request {
-        reading,
-        country: query.country,
-        only: query.only.clone().unwrap_or_default(),
-        consent: query.consent.clone().unwrap_or_default(),
-        no_means: query.no_means.clone().unwrap_or_default(),
-        unrecorded_noes: query.unrecorded_noes.map(|people| people.0),
-        date_order: query.date_order,
-        group: query.group_id,
-        update_names: query.update_names,
-        skip_columns: query.skip_columns.clone(),
+/// Reads a [`Request`] from the query of either route.
+macro_rules! request_of {
+    ($query:expr) => {
+        Request {
+            reading: list_options!($query, hidden_rows = false),
+            country: $query.country,
+            only: $query.only.clone().unwrap_or_default(),
+            consent: $query.consent.clone().unwrap_or_default(),
+            no_means: $query.no_means.clone().unwrap_or_default(),
+            unrecorded_noes: $query.unrecorded_noes.map(|people| people.0),
+            date_order: $query.date_order,
+            group: $query.group_id,
+            update_names: $query.update_names,
+            skip_columns: $query.skip_columns.clone(),
+        }
     };
-    let import_id = query.import_id.as_deref();
+}
+
+pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Imported> {
+    let request = request_of!(call.query);
+    let import_id = call.query.import_id.as_deref();
     let detail = noes::audited(&request.no_means, request.unrecorded_noes);
     let imported = Box::pin(run(call, request, Mode::Store, import_id)).await?;
     call.changed(format!("{} contacts", imported.added), detail);
@@ -62,25 +63,7 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
 }
 
 pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) -> Answer<Imported> {
-    let query = &call.query;
-    let reading = list_options(
-        query.recipient_column.as_deref(),
-        query.worksheet.as_deref(),
-        query.hidden_rows.is_some_and(|included| included.0),
-    );
-    let request = Request {
-        reading,
-        country: query.country,
-        only: query.only.clone().unwrap_or_default(),
-        consent: query.consent.clone().unwrap_or_default(),
-        no_means: query.no_means.clone().unwrap_or_default(),
-        unrecorded_noes: query.unrecorded_noes.map(|people| people.0),
-        date_order: query.date_order,
-        group: query.group_id,
-        update_names: query.update_names,
-        skip_columns: query.skip_columns.clone(),
-    };
-    Box::pin(run(call, request, Mode::Preview, None)).await
+    Box::pin(run(call, request_of!(call.query), Mode::Preview, None)).await
 }
 
 async fn run(

@@ -36,11 +36,7 @@ struct Group {
 pub(super) async fn import_suppressions(call: &Call<ImportSuppressions>) -> Answer<Imported> {
     let query = &call.query;
     // Hidden rows are read by default: a filter that somebody forgot must not lose opt-outs.
-    let options = list_options(
-        query.recipient_column.as_deref(),
-        query.worksheet.as_deref(),
-        query.hidden_rows.is_none_or(|included| included.0),
-    );
+    let options = list_options!(query, hidden_rows = true);
     let imported = run(
         call,
         options,
@@ -61,11 +57,7 @@ pub(super) async fn preview_suppression_import(
     call: &Call<PreviewSuppressionImport>,
 ) -> Answer<Imported> {
     let query = &call.query;
-    let options = list_options(
-        query.recipient_column.as_deref(),
-        query.worksheet.as_deref(),
-        query.hidden_rows.is_none_or(|included| included.0),
-    );
+    let options = list_options!(query, hidden_rows = true);
     run(
         call,
         options,

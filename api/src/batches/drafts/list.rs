@@ -58,11 +58,7 @@ pub(super) async fn upload_draft_list(call: &Call<UploadDraftList>) -> Answer<Dr
 
 pub(super) async fn get_draft_columns(call: &Call<GetDraftColumns>) -> Answer<DraftColumns> {
     let query = &call.query;
-    let options = list_options(
-        query.recipient_column.as_deref(),
-        query.worksheet.as_deref(),
-        query.hidden_rows.is_none_or(|included| included.0),
-    );
+    let options = list_options!(query, hidden_rows = true);
     let file = read(call, &find(call, call.id).await?).await?;
     let permit = call.list_reads.acquire().await?;
     let names = zajil_tasks::spawn_blocking(move || names_in(&permit, &file, &options));
@@ -74,11 +70,7 @@ pub(super) async fn add_draft_rows(call: &Call<AddDraftRows>) -> Answer<UploadRe
     let upload = UploadQuery {
         from_row: query.from_row,
         country: query.country,
-        options: list_options(
-            query.recipient_column.as_deref(),
-            query.worksheet.as_deref(),
-            query.hidden_rows.is_some_and(|included| included.0),
-        ),
+        options: list_options!(query, hidden_rows = false),
     };
     let draft = find(call, call.id).await?;
     let missing = || ApiError::field("batch_id", problem::required());

@@ -24,6 +24,8 @@ use crate::channel_templates::shared::Approval;
 use crate::edge::error::{Answer, ApiError};
 use crate::messages::login_codes::require_copyable;
 
+mod earlier;
+
 pub(super) async fn replace_batch(call: &Call<ReplaceBatch>) -> Answer<Reply<BatchDetail>> {
     let (record, body) = (find_record(call, call.id).await?, call.body()?);
     require_copyable(call, &record)?;
@@ -123,10 +125,8 @@ async fn revise(call: &Context, old: &BatchRecord, mut body: BatchReplacement) -
     {
         people = KeptPeople::OfLists;
         let uploads = call.batches().uploads_of(old).await?;
-        // Version 0.5 has counted such rows only as suppressed.
-        let is_filtered = !old.text.only.is_empty();
         let has_lost_rows = uploads.iter().any(|(_, rows)| {
-            rows.has_filtered_list || (is_filtered && audience.is_empty() && rows.suppressed > 0)
+            rows.has_filtered_list || earlier::may_have_filtered(old, &audience, rows)
         });
         call.warn(has_lost_rows.then(problem::filtered_rows_stay_out));
     }

@@ -25,6 +25,7 @@ pub mod check;
 pub mod cohort;
 mod deleted_groups;
 mod distribution;
+mod earlier;
 mod forecast;
 pub mod freshness;
 pub mod hours;

@@ -110,7 +110,7 @@ pub struct ChannelTemplate {
     pub details: TemplateDetails,
 }
 
-/// What the channel has added to a template. Version 0.2 stored none of it.
+/// What the channel has added to a template.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TemplateDetails {

@@ -45,8 +45,8 @@ pub struct Problem(Content);
 
 /// What a sentence alone does not tell a program.
 ///
-/// Zajil 0.4 stores and sends problems as sentences. So that it can still read them, a sentence
-/// keeps its place in a row or a request, and this is written beside it.
+/// Many rows and requests have a problem as a plain sentence, which is the form that nodes of 0.7
+/// read and write. So the sentence keeps its place, and this is written beside it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProblemCode {
     pub code: String,

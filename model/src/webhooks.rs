@@ -9,6 +9,7 @@ mod concurrency;
 mod delivery;
 mod delivery_queue;
 mod disabled_reason;
+mod earlier;
 mod event_kind;
 mod feed_part;
 mod feed_window;

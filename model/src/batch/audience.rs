@@ -196,18 +196,6 @@ impl Inherited {
         self.exclude.add(&other.exclude);
         add_missing(&mut self.parts, &other.parts);
     }
-
-    /// Also returns the sources that version 0.5 has stored, which have no filter.
-    pub fn all_parts(&self) -> Vec<FilteredAudience> {
-        let (mut parts, mut rest) = (self.parts.clone(), self.audience.clone());
-        for FilteredAudience { audience, .. } in &parts {
-            rest.groups.retain(|group| !audience.groups.contains(group));
-            rest.batches.retain(|rows| !audience.batches.contains(rows));
-            rest.all_contacts &= !audience.all_contacts;
-        }
-        parts.extend((!rest.is_empty()).then(|| rest.into()));
-        parts
-    }
 }
 
 impl FilteredAudience {

@@ -14,7 +14,7 @@ use crate::channel_templates::{ChannelTemplate, TemplateVersion};
 #[serde(default)]
 pub struct ReviewedVersions {
     /// The versions that rows may be sent with. Instances of different business accounts can have
-    /// different texts. Empty in a batch that version 0.5 or earlier has stored.
+    /// different texts. Empty while the batch [lacks its review](super::BatchRecord::lacks_review).
     pub versions: Arc<[TemplateVersion]>,
     /// The template as an instance has it now, if that is none of `versions`.
     pub edited: Option<Box<ChannelTemplate>>,

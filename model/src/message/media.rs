@@ -48,8 +48,7 @@ pub struct MediaFile {
     /// Set if a person sent the file. Versions up to 0.3 did not note that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<FileOrigin>>,
-    /// `None` for an ordinary file, and for one whose encoding is not known. Versions up to 0.5 did
-    /// not note it.
+    /// `None` for an ordinary file, and for one whose encoding is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unusual_encoding: Option<UnusualEncoding>,
 }

@@ -60,19 +60,6 @@ impl EventKind {
         }
     }
 
-    /// Whether clients of version 0.2 know the kind.
-    pub const fn is_in_format_2(self) -> bool {
-        !matches!(
-            self,
-            Self::InstanceWarned
-                | Self::EndpointGap
-                | Self::RecipientPossiblyOptedOut
-                | Self::TemplateChanged
-                | Self::RecipientOptOutLifted
-                | Self::BatchNotStarted
-        )
-    }
-
     /// Returns whether the event is a new status of a message.
     pub const fn is_status(self) -> bool {
         matches!(

@@ -59,7 +59,7 @@ pub struct Retry<E> {
     /// first failure.
     #[serde(default)]
     early_at: Timestamp,
-    /// Time of the first failure. Version 0.2 did not store it.
+    /// Time of the first failure. The Unix epoch if the stored retry lacks it.
     #[serde(default)]
     since: Timestamp,
 }

@@ -94,7 +94,7 @@ impl BatchRecord {
         }
     }
 
-    const fn has_partial_copy(&self) -> bool {
+    pub(in crate::batch) const fn has_partial_copy(&self) -> bool {
         self.life.takes_rows() && (self.copying.is_some() || self.retry_of.is_some())
     }
 
@@ -104,13 +104,6 @@ impl BatchRecord {
         } else {
             Ok(())
         }
-    }
-
-    /// Whether a copy or an edit has begun without an order, as those of version 0.6 do.
-    pub fn lacks_order(&self) -> bool {
-        let is_unfinished = self.has_partial_copy() || self.replaces().is_some();
-        let is_explained = self.order.is_some() || self.copy_failure.is_some();
-        is_unfinished && !is_explained && !self.life.state.is_ended()
     }
 
     pub(crate) fn why_incomplete(&self) -> Problem {

@@ -189,12 +189,6 @@ impl BatchRecord {
             .find_map(|(_, review)| review.refused_start)
     }
 
-    /// Whether version 0.5 or earlier has stored the batch, and it has yet to take its template.
-    pub fn lacks_review(&self) -> bool {
-        let chosen = self.text.channel_template.as_ref();
-        chosen.is_some_and(|chosen| chosen.review.versions.is_empty())
-    }
-
     /// Remembers or forgets a start, which happens when the edit is accepted.
     pub(super) fn set_refused_start(&mut self, start: Option<RefusedStart>) {
         for (_, review) in self.text.reviews_mut() {

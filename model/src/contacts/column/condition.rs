@@ -24,7 +24,7 @@ pub struct Condition {
     pub column: String,
     /// Empty for rows with an empty cell.
     pub value: String,
-    /// Stored from format 6 on. Version 0.5 would take any operator for `=`.
+    /// A stored condition without an operator means `=`.
     #[serde(default)]
     pub operator: Operator,
 }

@@ -82,7 +82,7 @@ pub struct SavedSilence {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 struct Round {
-    /// The first 255 acks, for the deadlines. Version 0.4 reads this field as a byte.
+    /// The first 255 acks, for the deadlines. Nodes of 0.7 read this field as a byte.
     count: u8,
     acks: u32,
     /// By [`Receipt`].

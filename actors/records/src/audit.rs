@@ -25,6 +25,7 @@ use zajil_tasks::boxed;
 use crate::directory::DirectoryError;
 
 mod creation;
+pub mod earlier;
 mod filter;
 mod unconfirmed;
 
@@ -67,17 +68,6 @@ pub const HOURS: TypedTable<AccountId, u64, ()> = TypedTable::plain(
     Personal::No,
 )
 .prefixed("hours");
-
-/// Lines that versions 0.1 and 0.2 wrote.
-pub const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> = TypedTable::new(
-    Table::Audit,
-    "audit line",
-    Kept::Forever("the partition no longer grows"),
-    Personal::Yes(
-        Export::Omits("the audit log has only masked numbers"),
-        OnErasure::Stays("it shows that the erasure took place"),
-    ),
-);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {
@@ -194,7 +184,7 @@ impl AuditLog {
     ) -> Result<Vec<(Position, AuditLine)>, StoreError> {
         let mut found = self.of_hours(account, before, limit).await?;
         found.extend(
-            self.newest(EARLIER_LINES.scan(account), before, limit)
+            self.newest(earlier::LINES.scan(account), before, limit)
                 .await?,
         );
         found.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
@@ -297,7 +287,7 @@ mod tests {
 
     #[test]
     fn stored_keys_stay_the_same() {
-        let earlier = EARLIER_LINES.row(id(1), (2, 3)).key;
+        let earlier = earlier::LINES.row(id(1), (2, 3)).key;
         assert_key(&earlier, Table::Audit, &[ONE], &[TWO, THREE]);
         let line = LINES.row((id(1), 2), (2, 3)).key;
         assert_key(&line, Table::Audit, &[b"lines", ONE, TWO], &[TWO, THREE]);

@@ -36,6 +36,7 @@ const MAX_RUNNING_REQUESTS: usize = 16_384;
 /// request is still running.
 const MAX_WAITING_DUPLICATES: usize = 4_096;
 
+mod earlier;
 mod owner;
 pub mod read;
 pub mod replace;
@@ -120,7 +121,7 @@ struct StoredResponse {
     /// format 7 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creates: Option<BatchId>,
-    /// False if any caller of the account may have stored the response, as in version 0.5.
+    /// False if any caller of the account may have stored the response.
     #[serde(default)]
     is_separate: bool,
     status: u16,
@@ -187,12 +188,8 @@ impl Idempotency {
         if let Some((status, _)) = self.check_stored(&responses, body).await? {
             return Ok(status);
         }
-        // Version 0.5 has stored all responses under the shared key. Only the body of the request
-        // shows whether such a response was this caller's.
         if shared != key
-            && let Some((status, false)) =
-                self.check_stored(&self.read(shared).await?, body).await?
-            && !matches!(status, IdempotencyStatus::Mismatch)
+            && let Some(status) = self.check_earlier(shared, body).await?
         {
             return Ok(status);
         }

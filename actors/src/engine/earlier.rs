@@ -11,6 +11,7 @@ use crate::inbound::{self, without_taps};
 use crate::runtime::duties::DutyError;
 
 mod ambiguous_words;
+pub(super) mod marks;
 
 /// The owner of this shard lets all accounts recount, one after the other, which spares the database.
 const RECOUNTER: Shard = Shard::of(0);

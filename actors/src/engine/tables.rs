@@ -9,7 +9,7 @@
 use zajil_storage::Table;
 use zajil_storage::transfer::META_ROWS;
 
-use super::upgrade;
+use super::{earlier, upgrade};
 use crate::account_deletion::Owner::{
     self, Exempt, InField, InPartition, InSort, InValue, MessageInSort, MessageInValue, Nobody,
     ReadBy,
@@ -111,7 +111,7 @@ const RECORDS: &[(Declaration, Owner)] = &[
         account_deletion::close::FORMER_IDS.declaration,
         Exempt("the deletion needs them"),
     ),
-    (audit::EARLIER_LINES.declaration, AUDIT),
+    (audit::earlier::LINES.declaration, AUDIT),
     (audit::HOURS.declaration, AUDIT),
     (audit::LINES.declaration, AUDIT),
     (batch::attempts::RELATIVES.declaration, InPartition),
@@ -218,8 +218,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
         runtime::duties::damaged::SET_ASIDE.declaration,
         Exempt("they cannot be read, and expire"),
     ),
-    (upgrade::FORMAT_3.declaration, Nobody),
-    (upgrade::FORMAT_4.declaration, Nobody),
+    (earlier::marks::FORMAT_3.declaration, Nobody),
+    (earlier::marks::FORMAT_4.declaration, Nobody),
     (webhooks::delivery_log::BLOCKS.declaration, InPartition),
     (webhooks::delivery_log::LARGE.declaration, InPartition),
     (webhooks::list::VERSIONS.declaration, InPartition),
@@ -359,8 +359,8 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
     ),
     (runtime::stored_format::ABSENT_SINCE.declaration, Nobody),
     (runtime::stored_format::UPGRADED.declaration, Nobody),
-    (upgrade::FORMAT_5.declaration, Nobody),
-    (upgrade::FORMAT_6.declaration, Nobody),
+    (earlier::marks::FORMAT_5.declaration, Nobody),
+    (earlier::marks::FORMAT_6.declaration, Nobody),
     (upgrade::FORMAT_7.declaration, Nobody),
     (inbound::without_taps::COMPLETE.declaration, Nobody),
 ];

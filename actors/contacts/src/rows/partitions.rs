@@ -36,7 +36,7 @@ pub const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> = TypedTable
     Personal::Yes(Export::Includes, OnErasure::Deleted),
 );
 
-/// Accounts whose new contacts are spread. Versions before 0.3 cannot read those.
+/// Accounts whose new contacts are spread.
 pub const SPREAD: TypedTable<AccountId, (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of spread contacts",

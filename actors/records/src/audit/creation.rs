@@ -8,7 +8,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::{AuditLine, AuditLog, EARLIER_LINES, LINES, MAX_FURTHER_READS, MAX_PAGE, hour_of};
+use super::{AuditLine, AuditLog, LINES, MAX_FURTHER_READS, MAX_PAGE, earlier, hour_of};
 
 /// The thing and its line may have their times from two nodes, whose clocks differ by less.
 const BEFORE_MICROS: u64 = 10_000_000;
@@ -32,7 +32,7 @@ impl AuditLog {
             (at + AFTER_MICROS, 0),
         );
         let hours = (hour_of(first)..=hour_of(last)).map(|hour| LINES.scan((account, hour)));
-        for scan in Vec::from_iter(hours.chain([EARLIER_LINES.scan(account)])) {
+        for scan in Vec::from_iter(hours.chain([earlier::LINES.scan(account)])) {
             let mut scan = scan.after(Some(first));
             'pages: for _ in 0..MAX_FURTHER_READS {
                 let Some(rows) = scan.next(&*self.node.store, MAX_PAGE).await? else {

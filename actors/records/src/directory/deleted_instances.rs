@@ -15,8 +15,7 @@ use super::instances::INSTANCES;
 use super::{Directory, DirectoryError, stored_instances};
 
 /// Without secrets. Lists and totals still cover the number's messages, events in Meta's format
-/// need its ids, and the next pairing of its phone needs to know that the phone was in use. Stored
-/// since version 0.4.
+/// need its ids, and the next pairing of its phone needs to know that the phone was in use.
 pub const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
     Table::Instances,
     "deleted instance",

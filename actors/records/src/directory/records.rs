@@ -30,7 +30,7 @@ pub struct Account {
     /// What words such as "cancel" stop. Read it with [`Self::ambiguous_scope`].
     #[serde(default, skip_serializing_if = "OptOutScope::is_default")]
     pub(super) ambiguous_words_stop: OptOutScope,
-    /// Whether somebody has chosen `ambiguous_words_stop`. Up to 0.4, `all` was also the default.
+    /// Whether somebody has chosen `ambiguous_words_stop`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_chosen_ambiguous_scope: bool,
     /// Whether people with a possible opt-out still get marketing.
@@ -72,11 +72,6 @@ impl Account {
     pub const fn choose_ambiguous_scope(&mut self, scope: OptOutScope) {
         self.ambiguous_words_stop = scope;
         self.has_chosen_ambiguous_scope = true;
-    }
-
-    /// Whether the account has `all` from an earlier version, which may or may not be a choice.
-    pub fn has_earlier_ambiguous_default(&self) -> bool {
-        self.ambiguous_words_stop == OptOutScope::All && !self.has_chosen_ambiguous_scope
     }
 }
 

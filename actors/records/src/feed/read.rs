@@ -124,7 +124,7 @@ impl Feed {
         }
         page.reached = page.next;
         if !page.events.is_empty() {
-            // A page of only rows has the cursor that version 0.2 gives it.
+            // A page of only earlier rows has a cursor without a position in the logs.
             page.next.log.take_if(|log| *log == Cursor::default());
         }
         Ok(page)

@@ -67,9 +67,8 @@ pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
 )
 .named("group");
 
-/// End of the stored name of a cluster that has had whole groups from its start. Version 0.5 takes
-/// it for another cluster and does not join. So the one write of the name decides between whole
-/// groups and singles, even if nodes of both versions start together.
+/// End of the stored name of a cluster that has had whole groups from its start. So the one write
+/// of the name decides between whole groups and singles.
 const GROUPS_ONLY: &str = " (version 0.6 or later)";
 
 /// Maximum number of members that are read: more than a cluster has.

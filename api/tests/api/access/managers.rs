@@ -5,7 +5,8 @@ use std::fmt::Display;
 use serde_json::{Value, json};
 use zajil_actors::directory::Role;
 
-use crate::access::users::{PASSWORD, concerns_all_accounts, documented_role, with_id};
+use crate::access::roles::{concerns_all_accounts, documented_role, with_id};
+use crate::access::users::PASSWORD;
 use crate::support::{self, OPERATOR, TestResponse, TestServer, request};
 
 impl TestServer {

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 use zajil_model::id::AccountId;
 
-use crate::access::users::{PASSWORD, concerns_all_accounts, with_id};
+use crate::access::roles::{concerns_all_accounts, with_id};
+use crate::access::users::PASSWORD;
 use crate::operations::ask;
 use crate::support::{OPERATOR, TestServer, text};
 

@@ -1,4 +1,4 @@
-//! Tests of the clicks and purchases that a site reports.
+//! Tests of how the clicks and purchases that a site reports are counted.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -7,18 +7,17 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 use zajil_actors::directory::Permission;
 use zajil_actors::runtime::context::NodeContext;
-use zajil_contract::conversions::{TOKEN_IN_BRACES, link_with_token};
 use zajil_contract::time::ApiTime;
 use zajil_model::id::BatchId;
 use zajil_model::message::lifecycle::MessageEvent;
 use zajil_model::reports::link_token::STAND_IN;
 
 use crate::batches::audience_checks::post;
-use crate::batches::audiences::{
-    batch, cancel_and_retry, create, filled, messages, report_events, rows_of, take,
-};
-use crate::batches::upload;
+use crate::batches::audiences::{batch, create, filled, messages, report_events, rows_of, take};
 use crate::support::TestServer;
+
+mod files;
+mod tokens;
 
 const SARA: &str = "+966501234560";
 const OMAR: &str = "+966501234561";
@@ -250,26 +249,6 @@ async fn purchase_counts_after_the_number_is_deleted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn retry_sends_tokens_of_its_own() {
-    let server = TestServer::new().await;
-    let first = filled(&server, batch(OFFER), LIST).await;
-    let retry = cancel_and_retry(&server, first).await;
-    start(&server, retry).await;
-    let (unsent, sent) = (
-        token_of(&server, first, 0).await,
-        message_of(&server, retry, 0).await,
-    );
-
-    let events = [click("1", &unsent), click("2", &sent["token"])];
-
-    assert_eq!(report(&server, &events).await, ["token_unknown", "counted"]);
-    let link = OFFER.replace(TOKEN_IN_BRACES, sent["token"].as_str().unwrap());
-    assert_eq!(sent["payload"]["content"], link);
-    let merged = server.get(&format!("/overview/batches/{first}")).await;
-    assert_eq!(merged.data()["batch"]["conversions"]["clicked"], 1);
-}
-
-#[tokio::test(start_paused = true)]
 async fn clicks_and_purchases_select_people() {
     let server = TestServer::new().await;
     let id = send(&server).await;
@@ -291,42 +270,6 @@ async fn clicks_and_purchases_select_people() {
         assert_eq!(listed["total"], 1);
         assert_eq!(listed["data"][0]["recipient_number"], person);
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn report_has_the_purchases_behind_its_released_columns() {
-    let server = TestServer::new().await;
-    let id = send(&server).await;
-    report(&server, &[order("1", &json!(SARA), "5 SAR")]).await;
-
-    let path = format!("/batches/{id}/report.csv?order=list&conversions=true");
-    let csv = server.get(&path).await.text;
-
-    let ends = [
-        ",last_button,clicked,converted,attributed_by,revenue,revenue_currency",
-        ",,true,recipient,5.00,SAR",
-        ",,,,,",
-    ];
-    assert_eq!(csv.lines().count(), ends.len(), "{csv}");
-    for (line, end) in csv.lines().zip(ends) {
-        assert!(line.ends_with(end), "{csv}");
-    }
-}
-
-#[tokio::test]
-async fn column_with_the_name_of_the_token_keeps_its_meaning() {
-    let server = TestServer::new().await;
-    let id = create(&server, batch(OFFER)).await;
-    let (path, list) = (
-        format!("/batches/{id}/recipients"),
-        "phone,zajil_token\n+966501234560,own\n",
-    );
-
-    let added = upload(&server, &path, "text/csv", list).await;
-
-    assert!(added.has_cause("column_hides_token"), "{}", added.text);
-    let (_, texts) = messages(&server, id).await;
-    assert_eq!(texts, ["https://shop.example/?t=own"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -355,67 +298,6 @@ async fn row_that_is_sent_twice_keeps_both_purchases() {
     let path = format!("/batches/{retry}/report.csv?with_attempts=true&conversions=true");
     let csv = server.get(&path).await.text;
     assert!(csv.contains(",true,true,token,120.00,SAR"), "{csv}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn first_purchase_changes_no_column_of_the_report() {
-    let server = TestServer::new().await;
-    let id = filled(&server, batch(OFFER), "phone,revenue\n+966501234560,7\n").await;
-    start(&server, id).await;
-    let headers = async || {
-        let path = format!("/batches/{id}/report.csv?columns=list");
-        let plain = server.get(&path).await.text;
-        let asked = server.get(&format!("{path}&conversions=true")).await.text;
-        [plain, asked].map(|csv| csv.lines().next().unwrap().to_owned())
-    };
-    let before = headers().await;
-
-    let said = report(&server, &[order("1", &json!(SARA), "5 SAR")]).await;
-
-    assert_eq!(said, ["counted"]);
-    assert_eq!(headers().await, before);
-    assert!(before[0].ends_with(",revenue,last_button"), "{before:?}");
-    assert!(before[1].ends_with(",revenue_currency"), "{before:?}");
-}
-
-#[tokio::test]
-async fn placeholder_in_a_value_that_is_sent_warns() {
-    let server = TestServer::new().await;
-    let plain = "https://shop.example/";
-
-    for (column, cell, default, warns) in [
-        ("link", OFFER, plain, true),
-        ("note", plain, OFFER, true),
-        ("note", OFFER, plain, false),
-    ] {
-        let mut new = batch("{{link}}");
-        new["template_variables"] = json!({ "link": default });
-        let path = format!("/batches/{}/recipients", create(&server, new).await);
-        let list = format!("phone,{column}\n{SARA},{cell}\n");
-
-        let added = upload(&server, &path, "text/csv", &list).await;
-
-        assert_eq!(added.has_cause("token_in_value"), warns, "{}", added.text);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn lists_show_a_personal_link_as_it_was_sent() {
-    let server = TestServer::new().await;
-    let list = "phone,link\n+966501234560,https://shop.example/sara?key=5#cart\n";
-    let id = filled(&server, batch(&link_with_token("{{link}}")), list).await;
-    start(&server, id).await;
-    let token = token_of(&server, id, 0).await;
-    let link = format!("sara?key=5&t={}#cart", token.as_str().unwrap());
-
-    for path in [
-        "/messages".to_owned(),
-        format!("/batches/{id}/messages"),
-        "/people/966501234560".to_owned(),
-    ] {
-        let listed = server.get(&path).await.text;
-        assert!(listed.contains(&link), "{path}: {listed}");
-    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -486,35 +368,6 @@ async fn restored_node_asks_for_unmatched_events_again() {
     );
 }
 
-#[tokio::test(start_paused = true)]
-async fn local_spreadsheets_follow_the_language_of_the_account() {
-    let server = TestServer::new().await;
-    let id = send(&server).await;
-    report(&server, &[order("1", &json!(SARA), "149.50 BRL")]).await;
-    server
-        .dashboard("PATCH", "/account", json!({ "list_language": "pt-BR" }))
-        .await
-        .data();
-    let of_campaign = format!("/batches/{id}/report.csv?conversions=true&format=");
-
-    for (path, expected) in [
-        (
-            "/stats/report.csv?format=excel_local".to_owned(),
-            ";149,50;",
-        ),
-        ("/stats/report.csv".to_owned(), ",149.50,"),
-        (format!("{of_campaign}excel_local"), ";149,50;"),
-        (format!("{of_campaign}excel_semicolon"), ";\"'149.50\";"),
-        (
-            "/suppressions/export?format=excel_local".to_owned(),
-            "\";\"",
-        ),
-    ] {
-        let file = server.get(&path).await.text;
-        assert!(file.contains(expected), "{path}: {file}");
-    }
-}
-
 #[tokio::test]
 async fn fields_that_do_not_fit_are_named() {
     let server = TestServer::new().await;
@@ -560,20 +413,5 @@ async fn exclusion_of_buyers_warns_until_it_names_later_campaigns() {
         let has_warned = made.has_cause("later_purchases_not_excluded");
         assert_eq!(has_warned, warns, "{}", made.text);
         assert_eq!(messages(&server, id).await.0.len(), people);
-    }
-}
-
-#[tokio::test]
-async fn placeholder_in_a_single_message_warns() {
-    let server = TestServer::new().await;
-    let encoded = "https://shop.example/?t=%7B%7Bzajil_token%7D%7D";
-
-    for (content, warns) in [(OFFER, true), (encoded, true), ("Hello {{name}}", false)] {
-        let body = json!({ "instance": "my-instance", "recipient": SARA, "content": content });
-
-        let sent = server.post("/messages/send", body).await;
-
-        assert!(sent.status.is_success(), "{}", sent.text);
-        assert_eq!(sent.has_cause("token_needs_campaign"), warns, "{content}");
     }
 }

@@ -1,7 +1,7 @@
 //! Macros that declare a list once: the cases of an enum, and the metrics of a module.
 
 /// Declares an enum without fields, and its list `ALL`, in which no case can be missing. If the
-/// cases have words, as in `Case => "word"`, `label` returns them.
+/// cases have words, as in `Case => "word"`, `label` returns them and `of_label` reads them.
 #[macro_export]
 macro_rules! listed_enum {
     ($(#[$about:meta])* $vis:vis enum $name:ident {
@@ -30,6 +30,11 @@ macro_rules! listed_enum {
                 match self {
                     $(Self::$case => $word,)+
                 }
+            }
+
+            #[allow(dead_code, reason = "some labels are only written")]
+            $vis fn of_label(label: &str) -> Option<Self> {
+                Self::ALL.into_iter().find(|case| case.label() == label)
             }
         }
     };

@@ -377,7 +377,7 @@ pub fn ids(response: &Response) -> Vec<u64> {
 
 fn read_status(document: &Value) -> Status {
     let word = document["status"].as_str().unwrap_or_default();
-    Status::parse(word).unwrap_or_else(|| panic!("{document} has no status"))
+    Status::of_label(word).unwrap_or_else(|| panic!("{document} has no status"))
 }
 
 fn text(value: &Value) -> String {

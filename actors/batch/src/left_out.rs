@@ -18,12 +18,14 @@ pub struct LeftOutRow {
     pub(super) origin_at: Option<Timestamp>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum LeftOut {
-    Duplicate,
-    Excluded,
-    OptedOut,
+zajil_model::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum LeftOut {
+        Duplicate => "duplicate",
+        Excluded => "excluded",
+        OptedOut => "opted_out",
+    }
 }
 
 impl LeftOutRow {
@@ -35,16 +37,6 @@ impl LeftOutRow {
             line: source.line,
             is_from_list: !source.is_from_audience(),
             origin_at: source.origin_at,
-        }
-    }
-}
-
-impl LeftOut {
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Duplicate => "duplicate",
-            Self::Excluded => "excluded",
-            Self::OptedOut => "opted_out",
         }
     }
 }

@@ -44,14 +44,11 @@ pub enum Ending {
 impl Ending {
     /// Reads `expired`, `cancelled`, `unknown`, a reason or an error code.
     pub fn parse(word: &str) -> Option<Self> {
-        let reason = Reason::ALL
-            .into_iter()
-            .find(|reason| reason.label() == word);
-        match Status::parse(word) {
+        match Status::of_label(word) {
             Some(Status::Expired) => Some(Self::Expired),
             Some(Status::Cancelled) => Some(Self::Cancelled),
             Some(Status::Unknown) => Some(Self::Unknown),
-            _ => reason
+            _ => Reason::of_label(word)
                 .map(Self::Reason)
                 .or(word.parse().ok().map(Self::Code)),
         }

@@ -32,20 +32,12 @@ pub struct AwaitedNode {
     pub until: Option<Timestamp>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UpgradeWait {
-    OlderVersion,
-    Silent,
-    Dead,
-}
-
-impl UpgradeWait {
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::OlderVersion => "older_version",
-            Self::Silent => "silent",
-            Self::Dead => "dead",
-        }
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum UpgradeWait {
+        OlderVersion => "older_version",
+        Silent => "silent",
+        Dead => "dead",
     }
 }
 

@@ -130,15 +130,17 @@ pub struct FirstSync {
     pub history: SyncState,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SyncState {
-    Waiting,
-    /// The last try has failed, and another follows.
-    Failing,
-    Done,
-    Lost,
-    /// Version 0.3 has paired the device, and kept no record.
-    Unknown,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum SyncState {
+        Waiting => "waiting",
+        /// The last try has failed, and another follows.
+        Failing => "failing",
+        Done => "done",
+        Lost => "lost",
+        /// Version 0.3 has paired the device, and kept no record.
+        Unknown => "unknown",
+    }
 }
 
 impl FirstSync {
@@ -150,18 +152,6 @@ impl FirstSync {
             (Waiting, _) | (_, Waiting) => problem::keep_phone_online(),
             _ => return None,
         })
-    }
-}
-
-impl SyncState {
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Waiting => "waiting",
-            Self::Failing => "failing",
-            Self::Done => "done",
-            Self::Lost => "lost",
-            Self::Unknown => "unknown",
-        }
     }
 }
 

@@ -56,10 +56,6 @@ crate::listed_enum! {
 impl Status {
     pub const COUNT: usize = 11;
 
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|status| status.label() == word)
-    }
-
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()
     }

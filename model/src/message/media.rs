@@ -78,10 +78,6 @@ pub struct FileOrigin {
 }
 
 impl MediaKind {
-    pub fn of_label(label: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.label() == label)
-    }
-
     /// Returns how WhatsApp shows a file of this type, unless the sender chooses another way.
     pub fn of_type(mime_type: &str) -> Self {
         match mime_type.split_once('/') {

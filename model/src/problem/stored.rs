@@ -25,9 +25,7 @@ impl From<Problem> for Stored {
 
 impl From<Stored> for Problem {
     fn from(stored: Stored) -> Self {
-        let mut known = ErrorCode::ALL.into_iter();
-        let error_code = known.find(|code| code.label() == stored.error_code);
-        let error_code = error_code.unwrap_or(ErrorCode::WrongState);
+        let error_code = ErrorCode::of_label(&stored.error_code).unwrap_or(ErrorCode::WrongState);
         let written = Self::written(stored.sentence, stored.code, error_code);
         stored.field.into_iter().fold(written, Self::at)
     }

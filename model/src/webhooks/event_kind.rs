@@ -41,10 +41,6 @@ crate::listed_enum! {
 }
 
 impl EventKind {
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.label() == word)
-    }
-
     /// Returns the kind for a new status of a message. Unsettled statuses cause no events.
     pub const fn of_status(status: Status) -> Option<Self> {
         match status {
@@ -83,9 +79,9 @@ mod tests {
     #[test]
     fn every_kind_is_found_by_its_label() {
         for kind in EventKind::ALL {
-            assert_eq!(EventKind::parse(kind.label()), Some(kind));
+            assert_eq!(EventKind::of_label(kind.label()), Some(kind));
         }
-        assert_eq!(EventKind::parse("message"), None);
+        assert_eq!(EventKind::of_label("message"), None);
     }
 
     #[test]

@@ -176,11 +176,11 @@ fn first_of_equally_strong_ends_stays() {
 #[test]
 fn every_status_is_found_by_label_and_number() {
     for status in Status::ALL {
-        assert_eq!(Status::parse(status.label()), Some(status));
+        assert_eq!(Status::of_label(status.label()), Some(status));
         assert_eq!(Status::from_number(status as u8), Some(status));
     }
     assert_eq!(
-        (Status::parse("queued"), Status::from_number(11)),
+        (Status::of_label("queued"), Status::from_number(11)),
         (None, None)
     );
 }

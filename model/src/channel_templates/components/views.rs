@@ -52,10 +52,7 @@ crate::listed_enum! {
 
 impl<'a> Component<'a> {
     pub fn kind(self) -> ComponentKind {
-        let (name, mut kinds) = (self.type_name(), ComponentKind::ALL.into_iter());
-        kinds
-            .find(|kind| kind.label() == name)
-            .unwrap_or(ComponentKind::Other)
+        ComponentKind::of_label(&self.type_name()).unwrap_or(ComponentKind::Other)
     }
 
     /// Returns the `type` in capitals, also an unknown one. Meta uses lower and upper case.
@@ -146,10 +143,7 @@ impl<'a> Component<'a> {
 
 impl<'a> Button<'a> {
     pub fn kind(self) -> ButtonKind {
-        let (name, mut kinds) = (self.type_name(), ButtonKind::ALL.into_iter());
-        kinds
-            .find(|kind| kind.label() == name)
-            .unwrap_or(ButtonKind::Other)
+        ButtonKind::of_label(&self.type_name()).unwrap_or(ButtonKind::Other)
     }
 
     /// Returns the `type` in capitals, also an unknown one.

@@ -43,8 +43,7 @@ impl Origins {
     /// Reads the part after the `@` of a stored origin. What it cannot read counts as a firm no.
     pub(super) fn add_stored(&mut self, text: &str) {
         let (column, label) = text.split_once('=').unwrap_or_default();
-        let given = Given::ALL.iter().find(|own| own.label() == label.trim());
-        let given = given.copied().unwrap_or(Given::FirmNo);
+        let given = Given::of_label(label.trim()).unwrap_or(Given::FirmNo);
         self.0.insert(mark_name(column), given);
     }
 

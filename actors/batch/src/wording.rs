@@ -114,11 +114,6 @@ impl Wording {
         Ok(payload)
     }
 
-    /// Whether a placeholder has the name of the token.
-    pub fn names_token(&self) -> bool {
-        self.names(PLACEHOLDER)
-    }
-
     pub(crate) fn names(&self, variable: &str) -> bool {
         let mut names = self.templates().flat_map(Template::variables);
         names.any(|name| are_same(name, variable))

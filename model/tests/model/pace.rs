@@ -7,6 +7,10 @@ use proptest::prelude::*;
 use zajil_model::instance::pace::{MIN_FACTOR, PaceSpec, Pacer, Per, SavedPace};
 use zajil_model::time::Mono;
 
+fn new_pacer(spec: &PaceSpec, now: Mono) -> Pacer {
+    Pacer::restored(spec, &SavedPace::default(), now)
+}
+
 fn spec(rate: f64, burst: Option<u32>, jitter: f64) -> PaceSpec {
     PaceSpec {
         burst,
@@ -92,7 +96,7 @@ fn take_up_to(pacer: &mut Pacer, ledger: &mut Ledger, most: usize, now: Mono, ra
 fn silence_shortens_the_first_wait_without_a_burst() {
     let second = |seconds: u64| Mono::from_nanos(seconds * 1_000_000_000);
     for (now, first) in [(100, 108), (105, 108), (900, 900)] {
-        let mut pacer = Pacer::new(&spec(0.125, Some(5), 0.0), second(now));
+        let mut pacer = new_pacer(&spec(0.125, Some(5), 0.0), second(now));
 
         pacer.credit_silence(second(100), second(now));
 
@@ -105,7 +109,7 @@ fn silence_shortens_the_first_wait_without_a_burst() {
 #[test]
 fn slow_submission_does_not_condense_the_next_ones() {
     let second = |seconds: f64| Mono::from_nanos((seconds * 1e9) as u64);
-    let mut pacer = Pacer::new(&spec(1.0, Some(1), 0.0), second(0.0));
+    let mut pacer = new_pacer(&spec(1.0, Some(1), 0.0), second(0.0));
 
     // The submission was due long ago, and takes half a second.
     assert!(pacer.try_acquire(second(3.0), 0.0));
@@ -128,7 +132,7 @@ proptest! {
         steps in proptest::collection::vec((step(), 0.0..1.0_f64), 1..150),
     ) {
         let (mut spec, mut now) = (first, Mono::from_nanos(7_000_000_000));
-        let mut pacer = Pacer::new(&spec, now);
+        let mut pacer = new_pacer(&spec, now);
         let mut ledger = Ledger { at: now.as_nanos(), ..Ledger::default() };
         ledger.pass(now, &spec);
         for (step, random) in steps {
@@ -181,7 +185,7 @@ proptest! {
         // takes precedence. So no poll is that late.
         let spare = (f64::from(spec.effective_burst()) - jitter) / rate * 1e9;
         let start = Mono::from_nanos(longer * 1_000_000_000);
-        let mut pacer = Pacer::new(&spec, start);
+        let mut pacer = new_pacer(&spec, start);
         let (mut now, mut count) = (start, 0_u64);
 
         for (late, random) in &lateness {
@@ -206,7 +210,7 @@ proptest! {
     ) {
         let spec = spec(10.0, None, jitter);
         let start = Mono::from_nanos(0);
-        let mut pacer = Pacer::new(&spec, start);
+        let mut pacer = new_pacer(&spec, start);
         let mut times = Vec::new();
         let mut now = start;
         for random in &randoms {
@@ -227,7 +231,7 @@ proptest! {
 fn new_owner_starts_without_a_burst() {
     let spec = spec(100.0, Some(50), 0.0);
     let now = Mono::from_nanos(5_000_000_000);
-    let mut pacer = Pacer::new(&spec, now);
+    let mut pacer = new_pacer(&spec, now);
 
     assert!(!pacer.try_acquire(now, 0.5));
     assert_eq!(pacer.ready_at(now), now + Duration::from_millis(10));
@@ -236,7 +240,7 @@ fn new_owner_starts_without_a_burst() {
 #[test]
 fn burst_after_a_pause_is_limited() {
     let spec = spec(100.0, Some(5), 0.0);
-    let mut pacer = Pacer::new(&spec, Mono::from_nanos(0));
+    let mut pacer = new_pacer(&spec, Mono::from_nanos(0));
     let now = Mono::from_nanos(60_000_000_000);
 
     let at_once = (0..100).filter(|_| pacer.try_acquire(now, 0.0)).count();
@@ -247,7 +251,7 @@ fn burst_after_a_pause_is_limited() {
 #[test]
 fn maximum_rate_is_reached_with_rare_polls() {
     let spec = spec(1e6, None, 0.0);
-    let mut pacer = Pacer::new(&spec, Mono::from_nanos(0));
+    let mut pacer = new_pacer(&spec, Mono::from_nanos(0));
     let mut count = 0;
     for millisecond in 1..=1_000_u64 {
         while pacer.try_acquire(Mono::from_nanos(millisecond * 1_000_000), 0.0) {
@@ -260,7 +264,7 @@ fn maximum_rate_is_reached_with_rare_polls() {
 
 #[test]
 fn higher_rate_applies_immediately() {
-    let mut pacer = Pacer::new(&spec(1.0 / 3_600.0, None, 0.0), Mono::from_nanos(0));
+    let mut pacer = new_pacer(&spec(1.0 / 3_600.0, None, 0.0), Mono::from_nanos(0));
     let now = Mono::from_nanos(1_000_000_000);
 
     pacer.update_settings(&spec(10.0, None, 0.0), now);
@@ -272,7 +276,7 @@ fn higher_rate_applies_immediately() {
 fn repeated_rate_changes_cause_no_burst() {
     let specs = [spec(10.0, Some(1), 0.0), spec(1_000.0, Some(1), 0.0)];
     let now = Mono::from_nanos(1_000_000_000);
-    let mut pacer = Pacer::new(&specs[0], now);
+    let mut pacer = new_pacer(&specs[0], now);
     let mut count = 0;
     for change in 0..1_000 {
         pacer.update_settings(&specs[change % 2], now);
@@ -285,7 +289,7 @@ fn repeated_rate_changes_cause_no_burst() {
 #[test]
 fn tokens_of_a_low_rate_do_not_multiply() {
     let (slow, fast) = (spec(1.0, Some(1), 0.0), spec(1_000.0, Some(50), 0.0));
-    let mut pacer = Pacer::new(&slow, Mono::from_nanos(0));
+    let mut pacer = new_pacer(&slow, Mono::from_nanos(0));
     let mut count = 0;
     for step in 1..=20 {
         let now = Mono::from_nanos(step * 1_500_000_000);
@@ -299,7 +303,7 @@ fn tokens_of_a_low_rate_do_not_multiply() {
 
 #[test]
 fn simultaneous_throttling_halves_the_rate_only_once() {
-    let mut pacer = Pacer::new(&spec(100.0, None, 0.0), Mono::from_nanos(0));
+    let mut pacer = new_pacer(&spec(100.0, None, 0.0), Mono::from_nanos(0));
     let now = Mono::from_nanos(10_000_000_000);
 
     for millis in 0..20 {
@@ -318,7 +322,7 @@ fn simultaneous_throttling_halves_the_rate_only_once() {
 
 #[test]
 fn throttled_rate_has_a_minimum() {
-    let mut pacer = Pacer::new(&spec(32.0, None, 0.0), Mono::from_nanos(0));
+    let mut pacer = new_pacer(&spec(32.0, None, 0.0), Mono::from_nanos(0));
     for minute in 1..100 {
         pacer.throttled(Duration::ZERO, Mono::from_nanos(minute * 60_000_000_000));
     }
@@ -330,7 +334,7 @@ fn throttled_rate_has_a_minimum() {
 fn acknowledgements_restore_the_rate_within_a_minute() {
     for acks_a_second in [1, 20, 200] {
         let start = Mono::from_nanos(10_000_000_000);
-        let mut pacer = Pacer::new(&spec(100.0, None, 0.0), Mono::from_nanos(0));
+        let mut pacer = new_pacer(&spec(100.0, None, 0.0), Mono::from_nanos(0));
         pacer.throttled(Duration::from_secs(1), start);
         let ack = |n: u64| start + Duration::from_millis(1_000 + n * 1_000 / acks_a_second);
 
@@ -353,7 +357,7 @@ fn new_owner_keeps_the_throttled_rate() {
 
 #[test]
 fn extremely_low_rates_do_not_overflow() {
-    let mut pacer = Pacer::new(
+    let mut pacer = new_pacer(
         &spec(1e-300, Some(10_000), 0.5),
         Mono::from_nanos(u64::MAX / 2),
     );
@@ -443,7 +447,7 @@ fn default_burst_is_a_tenth_of_the_rate_per_second() {
 fn groups_need_fewer_turns_for_the_same_rate() {
     for (burst, expected_turns) in [(None, 100), (Some(1), 1_000)] {
         let (mut now, mut turns, mut sent) = (Mono::from_nanos(0), 0, 0);
-        let mut pacer = Pacer::new(&spec(1_000.0, burst, 0.0), now);
+        let mut pacer = new_pacer(&spec(1_000.0, burst, 0.0), now);
         pacer.set_grouped(true);
 
         while now.as_nanos() < 1_000_000_000 {

@@ -90,17 +90,10 @@ struct Bucket {
 impl Pacer {
     /// Starts with an empty bucket: the first submission is one interval from now, because a
     /// previous owner may have submitted a message just before.
-    pub fn new(spec: &PaceSpec, now: Mono) -> Self {
-        Self::with_factor(spec, 1.0, now)
-    }
-
-    /// Like [`Self::new`], but with the reduced rate that the previous owner stored after
-    /// throttling.
+    ///
+    /// Continues with the reduced rate that the previous owner stored after throttling, if any.
     pub fn restored(spec: &PaceSpec, saved: &SavedPace, now: Mono) -> Self {
-        Self::with_factor(spec, saved.factor.unwrap_or(1.0), now)
-    }
-
-    fn with_factor(spec: &PaceSpec, factor: f64, now: Mono) -> Self {
+        let factor = saved.factor.unwrap_or(1.0);
         let (rate, burst) = (spec.rate_per_second(), spec.effective_burst());
         let factor = if factor.is_nan() {
             1.0

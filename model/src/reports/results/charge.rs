@@ -79,11 +79,6 @@ impl Charge {
             .filter(|_| self.country != [0; 2])
     }
 
-    #[must_use]
-    pub const fn in_category(self, category: PriceCategory) -> Self {
-        Self { category, ..self }
-    }
-
     /// Returns the charges whose prices apply to this one, the most exact first: its own country,
     /// the country of its market, and all countries. `marketing_lite` then tries `marketing`.
     pub fn priced_like(self) -> impl Iterator<Item = Self> {

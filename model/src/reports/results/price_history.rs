@@ -317,7 +317,7 @@ mod tests {
 
     #[test]
     fn marketing_lite_keeps_the_past_price_of_marketing() {
-        let lite = marketing("").in_category(PriceCategory::MarketingLite);
+        let lite = Charge::new(PriceCategory::MarketingLite, None);
         let mut both = list("USD", &[("", "1")]).unwrap();
         both.rates.insert(lite, Amount::parse("2").unwrap());
 
@@ -418,7 +418,7 @@ mod tests {
     #[test]
     fn most_exact_price_applies() {
         let prices = entered(vec![list("USD", &[("SA", "5"), ("", "7")])]);
-        let in_category = |category| prices.of(marketing("SA").in_category(category), Day(0));
+        let in_category = |category| prices.of(Charge::new(category, "SA".parse().ok()), Day(0));
 
         assert_eq!(on(&prices, "SA", [0]), ["5.00 USD"]);
         assert_eq!(on(&prices, "EG", [0]), ["7.00 USD"]);

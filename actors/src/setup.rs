@@ -246,7 +246,7 @@ impl Setups {
     /// Ends when the instance is deleted, or when a later change has its own setup.
     async fn repeat(&self, instance: &Arc<Instance>) {
         for minutes in REPEAT_MINUTES {
-            sleep(Duration::from_secs(60 * minutes)).await;
+            sleep(Duration::from_mins(minutes)).await;
             while !self.take_turn(instance) {
                 sleep(turns::PERIOD).await;
             }

@@ -160,14 +160,7 @@ impl Callbacks {
         instance: &Instance,
         wa_id: WaId,
     ) -> Result<Option<MessageRecord>, StoreError> {
-        let id = self.node.wa_key.message_id(wa_id);
-        let Some(id) = id.filter(|id| id.issuing_shard() == instance.id.shard()) else {
-            return Ok(None);
-        };
-        let record = self.node.store.message(id).await?;
-        Ok(
-            record
-                .filter(|record| record.chunk.instance == instance.id && !record.state.by_channel),
-        )
+        let record = self.sent_by(instance.id, wa_id).await?;
+        Ok(record.filter(|record| !record.state.by_channel))
     }
 }

@@ -93,7 +93,7 @@ impl ChannelTemplates {
             if !self.repeating.lock().insert(instance.id) {
                 return;
             }
-            sleep(Duration::from_secs(60 * minutes)).await;
+            sleep(Duration::from_mins(minutes)).await;
             self.repeating.lock().remove(&instance.id);
             let is_done = match self.directory.instance_by_id(instance.id).await {
                 Ok(Some(current)) => self.read(&current, ReadCause::Asked).await.is_ok(),

@@ -21,11 +21,11 @@ mod values;
 pub use values::ValueCheck;
 
 /// Time from the beginning of a check for which rows may leave without another check.
-pub const CHECK_LASTS: Duration = Duration::from_secs(24 * 3_600);
+pub const CHECK_LASTS: Duration = Duration::from_hours(24);
 
 /// Time after which a running batch is checked again. It is half of [`CHECK_LASTS`], so the batch
 /// keeps sending while the next check runs, even if that check fails for hours.
-const CHECK_INTERVAL: Duration = Duration::from_secs(12 * 3_600);
+const CHECK_INTERVAL: Duration = Duration::from_hours(12);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CountedStart {

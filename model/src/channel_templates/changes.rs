@@ -13,10 +13,10 @@ use crate::time::Timestamp;
 
 /// Meta's first pause of a template lasts this long. Later pauses are longer: if the template is
 /// still paused, the next refusal renews the hold.
-const PAUSE: Duration = Duration::from_secs(3 * 3_600);
+const PAUSE: Duration = Duration::from_hours(3);
 
 /// Hold of a template that the channel rejected or disabled. The next refusal renews it.
-const OPEN_END: Duration = Duration::from_secs(24 * 3_600);
+const OPEN_END: Duration = Duration::from_hours(24);
 
 /// Maximum number of templates whose move to marketing an instance remembers: more than a business
 /// uses at the same time. The oldest move is forgotten first.

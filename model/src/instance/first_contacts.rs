@@ -20,7 +20,7 @@ pub mod block;
 pub mod business;
 
 /// Period over which the channel counts people.
-pub const COUNTED_FOR: Duration = Duration::from_secs(24 * 3_600);
+pub const COUNTED_FOR: Duration = Duration::from_hours(24);
 
 /// The limit of a channel that has none.
 pub const UNLIMITED: u32 = u32::MAX;

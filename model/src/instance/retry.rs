@@ -246,13 +246,7 @@ impl RestartWindow {
     /// Records a failure and decides what to do. The fifth within 60 s leads to quarantine.
     /// `random` is in 0..1.
     pub fn record_failure(&mut self, now: Mono, random: f64) -> RestartDecision {
-        while self
-            .failures
-            .front()
-            .is_some_and(|at| now.since(*at) >= RESTART_WINDOW)
-        {
-            self.failures.pop_front();
-        }
+        self.failures.retain(|at| now.since(*at) < RESTART_WINDOW);
         if self.failures.len() == MAX_RESTARTS {
             self.failures.pop_front();
         }

@@ -14,7 +14,7 @@ pub mod steady;
 
 /// Largest step of the wall clock that is no jump. NTP corrects far less, and a node of a cluster
 /// may differ from its database by as much.
-pub const MAX_STEP: Duration = Duration::from_secs(5 * 60);
+pub const MAX_STEP: Duration = Duration::from_mins(5);
 
 /// Longest stop that is no jump. A clock that is ahead by less deletes data at most a day early.
 pub const MAX_STOP: Duration = Duration::from_secs(86_400);

@@ -24,7 +24,7 @@ pub const MIN_PROBE_WAIT: Duration = Duration::from_secs(5);
 
 /// Maximum wait between two probes. So events continue at most this long after the receiver has
 /// recovered from an outage.
-pub const MAX_PROBE_WAIT: Duration = Duration::from_secs(5 * 60);
+pub const MAX_PROBE_WAIT: Duration = Duration::from_mins(5);
 
 /// Maximum time for which a receiver can postpone all deliveries with `Retry-After`. A mistake in
 /// that header must not stop an endpoint for days.

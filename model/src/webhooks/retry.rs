@@ -19,14 +19,14 @@ use crate::time::Timestamp;
 /// that people have to repair.
 const FIRST_WAITS: [Duration; 5] = [
     Duration::from_secs(5),
-    Duration::from_secs(5 * 60),
-    Duration::from_secs(30 * 60),
-    Duration::from_secs(2 * 3_600),
-    Duration::from_secs(5 * 3_600),
+    Duration::from_mins(5),
+    Duration::from_mins(30),
+    Duration::from_hours(2),
+    Duration::from_hours(5),
 ];
 
 /// Wait after every later failure.
-const LONGEST_WAIT: Duration = Duration::from_secs(10 * 3_600);
+const LONGEST_WAIT: Duration = Duration::from_hours(10);
 
 /// Random variation of a wait in both directions, so that events which failed together are not
 /// repeated together.

@@ -261,11 +261,8 @@ impl InstanceHandle {
     /// Sets the credit of a lane before the actor reads the missed messages from the log. These
     /// messages then no longer count as missed.
     pub fn grant(&self, lane: Lane, messages: usize) {
+        self.refill(lane, messages);
         let credit = &self.credits[slot(lane)];
-        credit.messages.store(
-            i64::try_from(messages).unwrap_or(i64::MAX),
-            Ordering::Release,
-        );
         credit.missed.store(false, Ordering::Release);
     }
 

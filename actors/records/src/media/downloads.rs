@@ -23,7 +23,7 @@ use crate::media::save::NewFile;
 use crate::media::{MediaError, MediaLibrary, MediaSource};
 
 /// Pauses between the attempts for one file. A file gets about 35 attempts in a week.
-const PAUSES: Backoff = Backoff::doubling(Duration::from_secs(30), Duration::from_secs(6 * 3_600));
+const PAUSES: Backoff = Backoff::doubling(Duration::from_secs(30), Duration::from_hours(6));
 
 /// Meta deletes a file a week after its message.
 const KEPT_BY_CHANNEL: Duration = Duration::from_secs(7 * 86_400);

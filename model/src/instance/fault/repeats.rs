@@ -29,7 +29,7 @@ const WAIT_PER_GAP: f64 = 1.5;
 
 /// Longest wait, which covers a gap of 20 minutes. After a night without a node, a full wait would
 /// cost most campaigns their day.
-pub const MAX_REPEAT_WAIT: Duration = Duration::from_secs(30 * 60);
+pub const MAX_REPEAT_WAIT: Duration = Duration::from_mins(30);
 
 /// A time in which callbacks were not taken. Of two gaps, the one with the longer wait is greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

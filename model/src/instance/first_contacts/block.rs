@@ -22,7 +22,7 @@ use crate::time::{Mono, Timestamp};
 
 /// How long a node spends a block. A business that sends a template now and then still has a block
 /// when its count loses its owner. The journal has to be kept for this much longer than a day.
-pub const LIFETIME: Duration = Duration::from_secs(6 * 3_600);
+pub const LIFETIME: Duration = Duration::from_hours(6);
 
 /// Pause after the owner has refused a block. It refuses near the limit, which lasts for hours.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);

@@ -26,7 +26,7 @@ pub const RESERVATIONS_PER_DAY: u64 = 20;
 
 /// Tomorrow ends within this time, also if the clocks change for the winter. So does today
 /// after a change of the time zone, because two zones can be 26 hours apart.
-pub const TWO_DAYS: Duration = Duration::from_secs(51 * 3_600);
+pub const TWO_DAYS: Duration = Duration::from_hours(51);
 
 /// Civil days are counted from this date.
 const DAY_ZERO: Date = Date::constant(1970, 1, 1);

@@ -6,7 +6,7 @@ use crate::message::lifecycle::{MessageState, Status};
 use crate::time::Timestamp;
 
 /// Time after a row in which a reply counts for it: a weekend and a day.
-pub const REPLY_WITHIN: Duration = Duration::from_secs(72 * 3_600);
+pub const REPLY_WITHIN: Duration = Duration::from_hours(72);
 
 /// The time of a reply is by the channel's clock, and rounded down.
 pub(super) const CLOCK_SLACK: Duration = Duration::from_secs(5);

@@ -14,7 +14,7 @@ use crate::time::Timestamp;
 pub const CONVERSION_WITHIN: Duration = Duration::from_secs(7 * 86_400);
 
 /// How far the clock of a site may be ahead. More is usually a local time that is written as UTC.
-pub const MAX_EVENT_LEAD: Duration = Duration::from_secs(5 * 60);
+pub const MAX_EVENT_LEAD: Duration = Duration::from_mins(5);
 
 /// Digits before the point of a value. That is enough for a car in rupiah or dong.
 pub const MAX_VALUE_DIGITS: usize = 12;

@@ -10,7 +10,7 @@ use crate::time::{Mono, Timestamp};
 
 /// How long a new time must last. NTP asks its servers every minute or so after a step. A longer
 /// wait would prolong the wrong time of a machine whose clock was rightly corrected.
-pub const PROBATION: Duration = Duration::from_secs(10 * 60);
+pub const PROBATION: Duration = Duration::from_mins(10);
 
 /// Both clocks at one moment.
 #[derive(Clone, Copy, Debug)]

@@ -32,7 +32,7 @@ pub const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> = TypedTab
 .prefixed("user");
 
 /// Duration of a session: a working day.
-const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);
+const SESSION_LENGTH: Duration = Duration::from_hours(12);
 
 /// Maximum number of sessions of a user. Another login ends the oldest one.
 const SESSIONS_PER_USER: usize = 100;

@@ -46,7 +46,7 @@ crate::listed_enum! {
         ManageContacts => "manage_contacts",
         ManageTemplates => "manage_templates",
         ManageWebhooks => "manage_webhooks",
-        /// Report clicks and purchases, and nothing else. Stored from format 7 on.
+        /// Report clicks and purchases, and nothing else.
         ReportConversions => "report_conversions",
     }
 }

@@ -188,7 +188,7 @@ pub struct Batch {
     /// fails if it expects the row as it was before the last command.
     #[serde(default)]
     pub commands: u64,
-    /// Set while the batch is unconfirmed after a restore. Stored from format 4 on.
+    /// Set while the batch is unconfirmed after a restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<Doubt>,
     /// When the last complete check of the audience began. A pause clears it, so that a batch is
@@ -205,8 +205,7 @@ pub struct Batch {
     /// Whether a user has chosen to send the old values of the contacts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_values: bool,
-    /// Set from the start until a check of the audience lets the first row leave. Stored from format
-    /// 7 on.
+    /// Set from the start until a check of the audience lets the first row leave.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_first_check: bool,
     /// Only in a draft.

@@ -84,7 +84,7 @@ crate::listed_enum! {
         Paused => "paused",
         /// Blocked permanently.
         Disabled => "disabled",
-        /// Unused, and deleted after 28 days. Stored from format 4 on.
+        /// Unused, and deleted after 28 days.
         Archived => "archived",
     }
 }

@@ -60,7 +60,7 @@ pub enum Queue {
     Normal,
     /// Rows of this batch that the instance sends, unless they are in a cohort.
     Part(BatchId),
-    /// Rows of a part that share a zone and a translation. Stored from format 3 on.
+    /// Rows of a part that share a zone and a translation.
     #[serde(rename = "zone")]
     Cohort(BatchId, Cohort),
 }
@@ -135,8 +135,7 @@ pub enum Purpose {
     Marketing,
     /// Codes, receipts, replies. Default for other messages.
     Service,
-    /// A person's own opt-out does not stop it. No client can choose this purpose or the next. Both
-    /// are stored from format 3 on.
+    /// A person's own opt-out does not stop it. No client can choose this purpose or the next.
     OptOutConfirmation,
     /// Takes a sent message back, so no opt-out stops it.
     Deletion,
@@ -219,8 +218,7 @@ pub struct Message {
     /// an answer.
     #[serde(rename = "seen", default, skip_serializing_if = "Option::is_none")]
     pub last_seen: Option<MessageId>,
-    /// Whether the payload has the stand-in for a [token](crate::reports::link_token). Stored from format 7
-    /// on.
+    /// Whether the payload has the stand-in for a [token](crate::reports::link_token).
     #[serde(rename = "tok", default, skip_serializing_if = "std::ops::Not::not")]
     pub has_token: bool,
 }

@@ -17,7 +17,7 @@ use super::{BLOCK_ROWS, BatchError, Batches, DeclinedRow, LeftOutRow, UploadRow,
 const PAGE_ROWS: u64 = 10_000;
 
 /// Receipts by their page and their first row. The repetition of an interrupted block begins at the
-/// same row, so it replaces the receipt. Stored from format 6 on.
+/// same row, so it replaces the receipt.
 pub const RECEIPTS: TypedTable<(BatchId, u64), u64, Receipt> = TypedTable::new(
     Table::RefusedRows,
     "receipt of uploaded rows",

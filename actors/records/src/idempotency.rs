@@ -117,8 +117,7 @@ struct StoredResponse {
     /// if the request was completed before its response was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     promise: Option<CheckReservation>,
-    /// Set, in place of a response, while the request creates the batch with this id. Stored from
-    /// format 7 on.
+    /// Set, in place of a response, while the request creates the batch with this id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creates: Option<BatchId>,
     /// False if any caller of the account may have stored the response.
@@ -127,7 +126,7 @@ struct StoredResponse {
     status: u16,
     /// JSON.
     body: String,
-    /// Lets the deletion of the account find the response. Stored from format 7 on.
+    /// Lets the deletion of the account find the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     account: Option<AccountId>,
 }

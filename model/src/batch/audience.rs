@@ -24,7 +24,7 @@ pub const MAX_EXCLUDED: usize = 10_000_000;
 pub struct Audience {
     pub groups: Vec<i64>,
     pub batches: Vec<EarlierRows>,
-    /// Acts as a group that has every contact of the account. Stored from format 7 on.
+    /// Acts as a group that has every contact of the account.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_contacts: bool,
 }
@@ -37,7 +37,7 @@ pub struct Inherited {
     pub replaces: Vec<EarlierRows>,
     pub audience: Audience,
     pub exclude: Audience,
-    /// The parts of `audience`, each with the filters of its batches. Stored from format 6 on.
+    /// The parts of `audience`, each with the filters of its batches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<FilteredAudience>,
 }
@@ -56,7 +56,7 @@ pub struct EarlierRows {
     /// Only the rows whose first tap, or with `LastTapped` whose last tap, was on the button with
     /// this label.
     pub button: Option<String>,
-    /// The same button in the other languages of the batch. Stored from format 6 on.
+    /// The same button in the other languages of the batch.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub translated_buttons: Vec<ButtonKey>,
     /// Whether each row has the best outcome among its [attempts](super::attempts).
@@ -78,13 +78,10 @@ crate::listed_enum! {
         NotRead => "not_read",
         Replied => "replied",
         Tapped => "tapped",
-        /// Stored from format 5 on.
         LastTapped => "last_tapped",
         Cancelled => "cancelled",
-        /// This and the next outcome are stored from format 5 on.
         Failed => "failed",
         Expired => "expired",
-        /// This and the next outcome are stored from format 7 on.
         Clicked => "clicked",
         Converted => "converted",
     }

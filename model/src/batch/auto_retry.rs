@@ -20,7 +20,6 @@ pub const RETRY_AFTER: Duration = Duration::from_hours(24);
 /// come within seconds. The rows of later ones get a retry of their own.
 const PATIENCE: Duration = Duration::from_hours(1);
 
-/// Stored from format 7 on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AutoRetry {

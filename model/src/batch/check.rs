@@ -64,7 +64,7 @@ pub enum CheckPause {
     /// Retention may have deleted the outcomes for which this many recipients were chosen.
     LostOutcomes(u64),
     /// Nothing has left yet, and this many contacts would get another message by the values that
-    /// they have now. Only while [rows cannot be renewed](ValueCheck::Pause). Stored from format 7 on.
+    /// they have now. Only while [rows cannot be renewed](ValueCheck::Pause).
     ValuesChanged(u64),
     /// The current values of their contacts make this many rows invalid, which is most of them.
     /// Stored from format 8 on.

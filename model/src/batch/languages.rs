@@ -9,7 +9,7 @@ use crate::message::MediaMessage;
 use crate::opt_outs::stop_words::button::ButtonRules;
 use crate::problem::{self, Problem};
 
-/// The translations that were approved when the batch was created. Stored from format 6 on.
+/// The translations that were approved when the batch was created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Languages {
     pub column: String,
@@ -23,7 +23,6 @@ pub struct Languages {
 pub struct Translation {
     pub template: ChannelTemplate,
     pub review: ReviewedVersions,
-    /// Stored from format 7 on.
     #[serde(default, skip_serializing_if = "OwnValues::is_empty")]
     pub values: OwnValues,
 }

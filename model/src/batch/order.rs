@@ -11,7 +11,6 @@ use crate::id::{BatchId, MediaId};
 use crate::message::MediaFile;
 use crate::time::Timestamp;
 
-/// Stored from format 7 on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     pub source: Source,

@@ -17,14 +17,14 @@ pub struct Progress {
     /// Rows whose recipient the batch excludes.
     #[serde(default)]
     pub excluded: u64,
-    /// Whether one of those came from a list. Stored from format 6 on.
+    /// Whether one of those came from a list.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_excluded_list: bool,
     /// Rows whose recipient occurred in an earlier row.
     pub duplicates: u64,
     /// Rows whose recipient opted out.
     pub suppressed: u64,
-    /// Those of `suppressed` that do not meet the filter. Stored from format 6 on.
+    /// Those of `suppressed` that do not meet the filter.
     #[serde(default)]
     pub not_in_filter: u64,
     /// Whether one of those came from a list, which cannot be read again as an audience can.
@@ -48,7 +48,7 @@ pub struct Progress {
     /// In a retry: the last message of the other batch that was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied: Option<MessageId>,
-    /// How far the last copy has read its sources. Stored from format 7 on.
+    /// How far the last copy has read its sources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bookmark: Option<Bookmark>,
     #[serde(default, skip_serializing_if = "UsedLanguages::is_empty")]

@@ -58,7 +58,6 @@ pub struct BatchRecord {
     /// Whether rows are queued by the zones of their recipients. It cannot change once there are rows.
     #[serde(default)]
     pub has_zones: bool,
-    /// Stored from format 5 on.
     #[serde(default, skip_serializing_if = "Inherited::is_empty")]
     pub inherited: Inherited,
     /// Whether its refused rows, and its entry in the list of unfinished batches, are spread over
@@ -70,7 +69,7 @@ pub struct BatchRecord {
     pub(super) pause_cause: Option<PauseCause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_of: Option<RetryOf>,
-    /// `None` until the batch finishes, and when nothing is left to retry. Stored from format 7 on.
+    /// `None` until the batch finishes, and when nothing is left to retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) auto_retry: Option<AutoRetry>,
     /// The sources of all audiences that the batch has taken. Empty if version 0.4 has taken them.
@@ -78,21 +77,18 @@ pub struct BatchRecord {
     pub audience: Audience,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) replacement: Option<Replacement>,
-    /// The draft whose lists this batch has kept. Stored from format 6 on.
+    /// The draft whose lists this batch has kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) earlier_draft: Option<BatchId>,
-    /// People whose rows every upload and every check skips. Stored from format 4 on.
+    /// People whose rows every upload and every check skips.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,
-    /// Stored from format 7 on.
     #[serde(default, skip_serializing_if = "DeletedGroups::is_empty")]
     pub(super) deleted_groups: DeletedGroups,
-    /// The audience whose copy has begun and not ended; an empty one in a retry. Stored from format 4
-    /// on.
+    /// The audience whose copy has begun and not ended; an empty one in a retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) copying: Option<Audience>,
-    /// Number of audiences that were added after its creation. This and the next two fields are
-    /// stored from format 7 on.
+    /// Number of audiences that were added after its creation.
     #[serde(default)]
     pub(super) copies: u32,
     /// What the batch still has to do to get its rows.

@@ -37,7 +37,7 @@ pub enum Ending {
     Reason(Reason),
     /// An error code of the channel.
     Code(u32),
-    /// The person may have the message. Stored from format 6 on.
+    /// The person may have the message.
     Unknown,
 }
 
@@ -78,7 +78,7 @@ pub struct Selection {
     /// 1 for the retry of a batch that is no retry itself.
     pub generation: u8,
     /// An [automatic retry](super::auto_retry) takes only the rows that had to wait, and moves none
-    /// to another instance. Stored from format 7 on.
+    /// to another instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_automatic: bool,
 }

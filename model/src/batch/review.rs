@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::channel_templates::{ChannelTemplate, TemplateVersion};
 
-/// Stored with the template of a batch from format 6 on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReviewedVersions {

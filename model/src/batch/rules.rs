@@ -22,7 +22,7 @@ pub struct BatchRules {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_people: Option<u64>,
     pub audience_mode: AudienceMode,
-    /// Whether the batch [retries by itself](super::auto_retry). Stored from format 7 on.
+    /// Whether the batch [retries by itself](super::auto_retry).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retry_declined: bool,
 }

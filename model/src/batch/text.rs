@@ -36,14 +36,13 @@ pub struct BatchText {
     /// Language of the amounts and dates that workbooks fill in, such as `pt-BR`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub list_language: Option<String>,
-    /// The rows that lists and audiences may add, by their cells. Stored from format 5 on.
+    /// The rows that lists and audiences may add, by their cells.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<Condition>,
-    /// Stored from format 6 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub date_order: Option<DateOrder>,
-    /// Whether a batch that keeps duplicates skips those whose message is the same as an earlier one
-    /// of their person. Stored from format 5 on.
+    /// Whether a batch that keeps duplicates skips those whose message is the same as an earlier
+    /// one of their person.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_identical: bool,
 }

@@ -11,8 +11,7 @@ pub struct TemplateNews {
     pub now: TemplateState,
     /// `None` if the template was not stored.
     pub before: Option<TemplateState>,
-    /// A deleted template has the status `disabled`, so that every receiver stops using it. Written
-    /// from format 6 on.
+    /// A deleted template has the status `disabled`, so that every receiver stops using it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted: bool,
 }

@@ -9,7 +9,6 @@ use super::{ChannelTemplate, ComponentKind, TemplateCommand, TemplateSlots};
 use crate::id::MediaId;
 use crate::message::MediaKind;
 
-/// Stored from format 7 on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeaderSample {
     /// See [`ChannelTemplate::sample_key`].

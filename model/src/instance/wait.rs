@@ -86,9 +86,9 @@ pub enum WaitDetail {
     Hold(Hold),
     /// See [`STALLED_AFTER`].
     Stalled,
-    /// A [count](crate::instance::verdict::Count) cannot be read. Known from format 4 on.
+    /// A [count](crate::instance::verdict::Count) cannot be read.
     CapUnread,
-    /// Marketing waits until callbacks arrive again. Known from format 4 on.
+    /// Marketing waits until callbacks arrive again.
     CallbacksStopped,
     /// The rest of the disk is kept for outcomes and opt-outs. Never occurs in a cluster.
     DiskFull,

@@ -115,8 +115,7 @@ pub enum MessageEvent {
     Suppressed,
     /// The outcome of an attempt cannot be known.
     Unknown,
-    /// The channel accepted the message, but decides only later whether to send it. Stored from
-    /// format 3 on.
+    /// The channel accepted the message, but decides only later whether to send it.
     HeldBack,
     /// Leaves the status as it is.
     Result(MessageResult),

@@ -27,9 +27,9 @@ pub enum Payload {
     Edit(Box<Edit>),
     /// Deletes a sent message for everyone.
     Delete(Box<WaId>),
-    /// A text whose first link gets a preview. Stored from format 3 on.
+    /// A text whose first link gets a preview.
     TextWithPreview(MessageText),
-    /// Never a template or a reaction, which have rules of their own. Stored from format 4 on.
+    /// Never a template or a reaction, which have rules of their own.
     Raw(Box<RawMessage>),
 }
 
@@ -222,7 +222,7 @@ pub struct TemplateMessage {
     /// Stored file that fills the header. `components` then has no header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub header: Option<Box<MediaMessage>>,
-    /// Sent in place of the other fields, if they cannot express it. Stored from format 4 on.
+    /// Sent in place of the other fields, if they cannot express it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raw: Option<Box<RawContent>>,
 }

@@ -57,8 +57,7 @@ crate::listed_enum! {
         TemplateUnavailable = 9 => "template_unavailable",
         /// The channel restricts the number or its business account.
         Restricted = 10 => "restricted",
-        /// The channel refuses the credentials of the instance. This and the following reasons are
-        /// stored from format 3 on.
+        /// The channel refuses the credentials of the instance.
         InvalidToken = 11 => "invalid_token",
         /// The credentials do not allow sending from this number.
         MissingPermission = 12 => "missing_permission",
@@ -66,10 +65,9 @@ crate::listed_enum! {
         PaymentRequired = 13 => "payment_required",
         /// The channel accepted the message, and dropped it later.
         Dropped = 14 => "dropped",
-        /// The person has had as much marketing as the account allows. Stored from format 4 on.
+        /// The person has had as much marketing as the account allows.
         MarketingCap = 15 => "marketing_cap",
-        /// Another attempt of the same campaign has sent the row. This and the following reasons
-        /// are stored from format 5 on.
+        /// Another attempt of the same campaign has sent the row.
         AlreadySent = 16 => "already_sent",
         /// The contact was deleted, or got another number, after the row was copied.
         ContactDeleted = 17 => "contact_deleted",
@@ -79,12 +77,11 @@ crate::listed_enum! {
         Excluded = 19 => "excluded",
         /// The row of the earlier batch no longer has the outcome that the audience asks for.
         OutcomeChanged = 20 => "outcome_changed",
-        /// The template was edited while the message waited, and its values no longer fit. Stored
-        /// from format 6 on.
+        /// The template was edited while the message waited, and its values no longer fit.
         TemplateEdited = 21 => "template_edited",
-        /// A later row of the list, or the person's contact, says no. Stored from format 6 on.
+        /// A later row of the list, or the person's contact, says no.
         NoConsent = 22 => "no_consent",
-        /// The contact no longer meets the filter of the batch. Stored from format 6 on.
+        /// The contact no longer meets the filter of the batch.
         NotInFilter = 23 => "not_in_filter",
         /// The message cannot be made from the values that the contact has now. Stored from format 8
         /// on.

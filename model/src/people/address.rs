@@ -42,7 +42,7 @@ pub enum Address {
 
 /// An id that a channel assigns. The Cloud API has business-scoped ones, such as
 /// `US.13491208655302741918`. Linked phones have hidden ids, such as `100000000000001@lid`, and ids
-/// of groups, such as `120363000000000001@g.us`; these two are stored from format 3 on.
+/// of groups, such as `120363000000000001@g.us`.
 #[derive(Clone, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[debug("{}", self.masked())]
 #[serde(transparent)]

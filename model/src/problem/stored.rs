@@ -1,4 +1,4 @@
-//! The form in which a problem is stored, or sent to another node, from format 7 on.
+//! The form in which a problem is stored, or sent to another node, together with its code.
 
 use serde::{Deserialize, Serialize};
 

@@ -53,9 +53,9 @@ pub enum Origin {
     /// The person wrote while another app or Meta's agent answers in the conversation.
     Standby,
     /// The business wrote without Zajil, for example in the WhatsApp Business app. The `sender` of
-    /// such a message is the person to whom it was sent. Stored from format 5 on.
+    /// such a message is the person to whom it was sent.
     Echo,
-    /// The person called, or accepted a call. Stored from format 5 on.
+    /// The person called, or accepted a call.
     Call,
 }
 

@@ -39,7 +39,7 @@ const MAX_COUNTS: usize = 2 * MAX_BUTTONS * MAX_BUTTONS;
 /// applies instead. It leaves room for every category and country in three currencies.
 const MAX_COUNTS_WITH_SUMS: usize = MAX_COUNTS + 4 * MAX_PRICES;
 
-/// A message has at most one of each kind. Stored from format 3 on.
+/// A message has at most one of each kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum MessageResult {
     Replied,
@@ -52,11 +52,9 @@ pub enum MessageResult {
         first: ButtonKey,
         last: ButtonKey,
     },
-    /// The amount that the channel has reported for a billed message. It implies `Billed`. Stored
-    /// from format 6 on.
+    /// The amount that the channel has reported for a billed message. It implies `Billed`.
     Cost(Charge, Money),
-    /// A reply that is no tap, reaction or opt-out. This and all results below are stored from
-    /// format 7 on.
+    /// A reply that is no tap, reaction or opt-out.
     Wrote,
     /// A reaction, a vote, or a tap on something other than a button of the template.
     Reacted,

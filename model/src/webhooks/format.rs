@@ -10,7 +10,7 @@ crate::listed_enum! {
     pub enum WebhookFormat {
         #[default]
         Zajil => "zajil",
-        /// That of the Cloud API. Stored from format 4 on.
+        /// That of the Cloud API.
         Meta => "meta",
     }
 }

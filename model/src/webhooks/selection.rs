@@ -43,7 +43,6 @@ pub struct Selection {
     pub instances: BTreeSet<InstanceId>,
     #[serde(default)]
     pub statuses: StatusEvents,
-    /// Stored from format 4 on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skip_batch_statuses: bool,
     /// Whether an endpoint in Meta's format also gets the changes for which Zajil has no event,

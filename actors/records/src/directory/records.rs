@@ -48,7 +48,7 @@ pub struct Account {
     /// Highest quota of each of its keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_rate_limit: Option<u64>,
-    /// Most instances that it may have. This and the following fields are stored from format 7 on.
+    /// Most instances that it may have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_instances: Option<u64>,
     /// Highest daily cap of each of its instances.
@@ -121,7 +121,7 @@ pub struct User {
     /// Whether a claim of the identity provider has created the user, and so decides their role.
     #[serde(default)]
     pub has_claimed_role: bool,
-    /// Whether the user has their role in all accounts. Stored from format 7 on.
+    /// Whether the user has their role in all accounts.
     #[serde(default)]
     pub manages_accounts: bool,
     /// Whether the user has ever had that right, so that their programs may name other accounts.

@@ -37,7 +37,7 @@ pub enum AccountEvent {
         recipient: Address,
         scope: OptOutScope,
     },
-    /// `scope` is that of the opt-out that has ended. Written from format 6 on.
+    /// `scope` is that of the opt-out that has ended.
     OptOutLifted {
         recipient: Address,
         scope: OptOutScope,
@@ -63,14 +63,14 @@ pub enum AccountEvent {
     /// written to the feed.
     EndpointGap(Gap),
     /// Meta posted a [change](crate::inbound::changes) for which Zajil has no other event. Only
-    /// webhooks in Meta's format get it, if they ask for all changes. Written from format 5 on.
+    /// webhooks in Meta's format get it, if they ask for all changes.
     Relayed {
         change: MessageId,
         /// `None` if it concerns a whole business account.
         instance: Option<InstanceId>,
     },
     /// Meta has sent a message that it had held back. Only webhooks in Meta's format get this, as
-    /// their status `sent`. Written from format 6 on.
+    /// their status `sent`.
     Released {
         message: MessageId,
     },
@@ -84,7 +84,6 @@ pub enum InstanceEvent {
     /// The channel refuses some kinds of messages for a while.
     Restricted(Hold),
     Warned(ChannelWarning),
-    /// Written from format 4 on.
     Template(Box<TemplateNews>),
 }
 

@@ -51,8 +51,8 @@ pub struct StoredChange {
     pub client_ref: Option<Box<str>>,
     pub people: Vec<Address>,
     pub received_at: Timestamp,
-    /// Lets the deletion of the account find a change that names no person. Stored from format 7
-    /// on, and not for statuses, which are found through their messages.
+    /// Lets the deletion of the account find a change that names no person. Not stored for
+    /// statuses, which are found through their messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<AccountId>,
 }

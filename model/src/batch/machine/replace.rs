@@ -11,7 +11,7 @@ use crate::id::BatchId;
 use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
-/// Why another batch stands for this one. Stored from format 5 on.
+/// Why another batch stands for this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Replacement {
     /// This batch was cancelled, and the named one has taken its place.

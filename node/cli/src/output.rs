@@ -10,10 +10,27 @@ use zajil_client::Reply;
 
 mod value;
 
+pub use crate::columns;
 pub use value::{pace, shown, shown_time};
 
 /// Title of a column, and the function that formats its value. See [`shown`].
 pub type Column<T> = (&'static str, fn(&T) -> String);
+
+/// Declares the columns of a table or record, each with a title and a value. Every value is
+/// formatted by [`shown`], so no column can print control characters.
+///
+/// ```text
+/// const COLUMNS: &[Column<ShownKey>] = columns! { |key|
+///     "name" => key.name,
+///     "expires" => shown_time(key.expires_at),
+/// };
+/// ```
+#[macro_export]
+macro_rules! columns {
+    (|$row:ident| $($title:literal => $value:expr,)+) => {
+        &[$(($title, |$row| $crate::output::shown(&$value))),+]
+    };
+}
 
 /// Title and formatted value of a line in a record.
 pub type Field = (&'static str, String);

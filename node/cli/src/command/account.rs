@@ -14,33 +14,27 @@ use super::report::ReportOptions;
 use super::{OperatorArgs, connect, examples};
 use crate::client::{Client, NodeClient};
 use crate::exit::UsageError;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns, shown};
 use crate::settings::Settings;
 
 mod campaigns;
 mod delete;
 mod usage;
 
-const COLUMNS: &[Column<AccountDetail>] = &[
-    ("account", |account| shown(&account.id)),
-    ("name", |account| shown(&account.name)),
-    ("on ambiguous", |account| shown(&account.on_ambiguous)),
-    ("stop words", |account| shown(&account.stop_words)),
-    ("country", |account| shown(&account.country)),
-    ("ambiguous words stop", |account| {
-        shown(&account.ambiguous_words_stop)
-    }),
-    ("possible opt-outs stop marketing", |account| {
-        shown(&account.possible_opt_outs_stop_marketing)
-    }),
-    ("opt-out confirmation", |account| {
-        shown(&account.opt_out_confirmation)
-    }),
-    ("suspended", |account| shown(&account.suspended)),
-    ("max key limit", |account| shown(&account.max_rate_limit)),
-    ("max numbers", |account| shown(&account.max_instances)),
-    ("max daily cap", |account| shown(&account.max_daily_cap)),
-];
+const COLUMNS: &[Column<AccountDetail>] = columns! { |account|
+    "account" => account.id,
+    "name" => account.name,
+    "on ambiguous" => account.on_ambiguous,
+    "stop words" => account.stop_words,
+    "country" => account.country,
+    "ambiguous words stop" => account.ambiguous_words_stop,
+    "possible opt-outs stop marketing" => account.possible_opt_outs_stop_marketing,
+    "opt-out confirmation" => account.opt_out_confirmation,
+    "suspended" => account.suspended,
+    "max key limit" => account.max_rate_limit,
+    "max numbers" => account.max_instances,
+    "max daily cap" => account.max_daily_cap,
+};
 
 const OTHER_SETTINGS: [&str; 13] = [
     "max_key_limit",

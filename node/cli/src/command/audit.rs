@@ -11,18 +11,18 @@ use zajil_tasks::boxed;
 
 use crate::client::{Client, NodeOptions};
 use crate::command::{connect, duration};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 use crate::settings::Settings;
 
-const COLUMNS: &[Column<AuditLine>] = &[
-    ("time", |line| shown_time(line.at)),
-    ("action", |line| shown(&line.action)),
-    ("subject", |line| shown(&line.subject)),
-    ("actor", |line| shown(&line.actor)),
-    ("name", |line| shown(&line.actor_name)),
-    ("address", |line| shown(&line.address)),
-    ("detail", |line| shown(&line.detail)),
-];
+const COLUMNS: &[Column<AuditLine>] = columns! { |line|
+    "time" => shown_time(line.at),
+    "action" => line.action,
+    "subject" => line.subject,
+    "actor" => line.actor,
+    "name" => line.actor_name,
+    "address" => line.address,
+    "detail" => line.detail,
+};
 
 /// Options of `zajil audit`.
 #[derive(Args, Debug)]

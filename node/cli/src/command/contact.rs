@@ -20,7 +20,7 @@ use super::filter::FilterArgs;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::client::Client;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
 
 mod choice;
@@ -28,24 +28,24 @@ mod column_deletion;
 pub mod group;
 mod matching;
 
-const COLUMNS: &[Column<Contact>] = &[
-    ("id", |contact| shown(&contact.id)),
-    ("number", |contact| shown(&contact.phone_number)),
-    ("name", |contact| shown(&contact.name)),
-    ("label", |contact| shown(&contact.label)),
-    ("group", |contact| shown(&contact.group_ids)),
-    ("created", |contact| shown_time(contact.created_at)),
-];
+const COLUMNS: &[Column<Contact>] = columns! { |contact|
+    "id" => contact.id,
+    "number" => contact.phone_number,
+    "name" => contact.name,
+    "label" => contact.label,
+    "group" => contact.group_ids,
+    "created" => shown_time(contact.created_at),
+};
 
 const CELL_COLUMNS: &[Column<(String, String)>] = &[
     ("column", |(name, _)| shown(name)),
     ("value", |(_, text)| shown(text)),
 ];
 
-const ANSWER_COLUMNS: &[Column<ContactAnswer>] = &[
-    ("consent to", |answer| shown(&answer.question)),
-    ("answer", |answer| shown(&answer.answer)),
-];
+const ANSWER_COLUMNS: &[Column<ContactAnswer>] = columns! { |answer|
+    "consent to" => answer.question,
+    "answer" => answer.answer,
+};
 
 /// Subcommands of `zajil contact`.
 #[derive(Debug, Subcommand)]

@@ -13,7 +13,7 @@ use zajil_tasks::boxed;
 use super::{connect, examples, rate, secrets};
 use crate::client::{Client, NodeClient, NodeOptions};
 use crate::exit::UsageError;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 use crate::settings::Settings;
 use linked_phone::PhoneAction;
 use update::UpdateArgs;
@@ -30,15 +30,15 @@ mod screen;
 mod trace;
 mod update;
 
-const LIST_COLUMNS: &[Column<InstanceSummary>] = &[
-    ("id", |instance| shown(&instance.id)),
-    ("name", |instance| shown(&instance.instance_name)),
-    ("session", |instance| shown(&instance.connection_status)),
-    ("number", |instance| shown(&instance.phone_number)),
-    ("created", |instance| shown_time(instance.created_at)),
-    ("problems", |instance| shown(&instance.problems)),
-    ("warnings", |instance| shown(&instance.warning_kinds)),
-];
+const LIST_COLUMNS: &[Column<InstanceSummary>] = columns! { |instance|
+    "id" => instance.id,
+    "name" => instance.instance_name,
+    "session" => instance.connection_status,
+    "number" => instance.phone_number,
+    "created" => shown_time(instance.created_at),
+    "problems" => instance.problems,
+    "warnings" => instance.warning_kinds,
+};
 
 /// Create and manage instances.
 #[derive(Args, Debug)]

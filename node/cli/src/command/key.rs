@@ -14,24 +14,24 @@ use zajil_tasks::boxed;
 use super::{OperatorArgs, connect, duration, examples, explain_instances, lookup};
 use crate::client::{Client, entries};
 use crate::exit::NotFound;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 use crate::settings::Settings;
 
-const SECRET: &[Column<ShownKey>] = &[
-    ("key id", |key| shown(&key.id)),
-    ("name", |key| shown(&key.name)),
-    ("key", |key| shown(&key.key)),
-];
+const SECRET: &[Column<ShownKey>] = columns! { |key|
+    "key id" => key.id,
+    "name" => key.name,
+    "key" => key.key,
+};
 
-const LIST_COLUMNS: &[Column<ShownKey>] = &[
-    ("id", |key| shown(&key.id)),
-    ("name", |key| shown(&key.name)),
-    ("permissions", |key| shown(&key.permissions)),
-    ("an hour", |key| shown(&key.rate_limit)),
-    ("expires", |key| shown_time(key.expires_at)),
-    ("last used", |key| shown_time(key.last_used_at)),
-    ("revoked", |key| shown_time(key.revoked_at)),
-];
+const LIST_COLUMNS: &[Column<ShownKey>] = columns! { |key|
+    "id" => key.id,
+    "name" => key.name,
+    "permissions" => key.permissions,
+    "an hour" => key.rate_limit,
+    "expires" => shown_time(key.expires_at),
+    "last used" => shown_time(key.last_used_at),
+    "revoked" => shown_time(key.revoked_at),
+};
 
 /// Subcommands of `zajil key`.
 #[derive(Debug, Subcommand)]

@@ -10,19 +10,19 @@ use zajil_tasks::boxed;
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples, id};
 use crate::client::Client;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 use crate::settings::Settings;
 
 pub(super) mod choice;
 
-const COLUMNS: &[Column<Media>] = &[
-    ("id", |file| shown(&file.id)),
-    ("type", |file| shown(&file.mime_type)),
-    ("bytes", |file| shown(&file.size)),
-    ("name", |file| shown(&file.filename)),
-    ("SHA-256", |file| shown(&file.sha256)),
-    ("expires", |file| shown_time(file.expires_at)),
-];
+const COLUMNS: &[Column<Media>] = columns! { |file|
+    "id" => file.id,
+    "type" => file.mime_type,
+    "bytes" => file.size,
+    "name" => file.filename,
+    "SHA-256" => file.sha256,
+    "expires" => shown_time(file.expires_at),
+};
 
 /// Subcommands of `zajil media`.
 #[derive(Debug, Subcommand)]

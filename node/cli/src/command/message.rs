@@ -9,7 +9,7 @@ use zajil_tasks::boxed;
 use super::{SharedArgs, connect_with_key, examples, id};
 use crate::client::Client;
 use crate::input;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 use crate::settings::Settings;
 
 mod list;
@@ -17,17 +17,17 @@ mod replies;
 mod send;
 mod status;
 
-const SENT: &[Column<SentShort>] = &[
-    ("message", |sent| shown(&sent.message_id)),
-    ("status", |sent| shown(&sent.status)),
-    ("recipient", |sent| shown(&sent.recipient)),
-    ("instance", |sent| shown(&sent.instance.name)),
-];
+const SENT: &[Column<SentShort>] = columns! { |sent|
+    "message" => sent.message_id,
+    "status" => sent.status,
+    "recipient" => sent.recipient,
+    "instance" => sent.instance.name,
+};
 
-const VOTES: &[Column<OptionVotes>] = &[
-    ("option", |option| shown(&option.name)),
-    ("votes", |option| shown(&option.count)),
-];
+const VOTES: &[Column<OptionVotes>] = columns! { |option|
+    "option" => option.name,
+    "votes" => option.count,
+};
 
 /// Subcommands of `zajil message`.
 #[derive(Debug, Subcommand)]

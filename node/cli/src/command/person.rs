@@ -19,40 +19,38 @@ use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples};
 use crate::client::{Client, NodeClient};
 use crate::input;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
 
 /// Delay from which a reply is shown with the time of its writing. That has only whole seconds, so
 /// a quick answer would seem to come before its question.
 const LATE: Duration = Duration::from_secs(5);
 
-const MESSAGE_COLUMNS: &[Column<PersonMessage>] = &[
-    ("id", |message| shown(&message.id)),
-    ("time", |message| shown_time(time_of(message))),
-    ("direction", |message| shown(&message.direction)),
-    ("instance", |message| shown(&message.instance.name)),
-    ("status", |message| {
-        if message.echo {
-            "echo".to_owned()
-        } else if message.skipped {
-            "skipped".to_owned()
-        } else {
-            shown(&message.status)
-        }
-    }),
-    ("type", |message| shown(&message.message_type)),
-    ("content", |message| shown(&message.content)),
-];
+const MESSAGE_COLUMNS: &[Column<PersonMessage>] = columns! { |message|
+    "id" => message.id,
+    "time" => shown_time(time_of(message)),
+    "direction" => message.direction,
+    "instance" => message.instance.name,
+    "status" => if message.echo {
+        "echo".to_owned()
+    } else if message.skipped {
+        "skipped".to_owned()
+    } else {
+        shown(&message.status)
+    },
+    "type" => message.message_type,
+    "content" => message.content,
+};
 
-const ERASED: &[Column<Erasure>] = &[
-    ("erased", |erasure| shown_time(erasure.erased_at)),
-    ("messages to them", |erasure| shown(&erasure.outbound)),
-    ("cancelled", |erasure| shown(&erasure.cancelled)),
-    ("messages from them", |erasure| shown(&erasure.inbound)),
-    ("contacts", |erasure| shown(&erasure.contacts)),
-    ("opted out", |erasure| shown(&erasure.opted_out)),
-    ("not confirmed", |erasure| shown(&erasure.missing)),
-];
+const ERASED: &[Column<Erasure>] = columns! { |erasure|
+    "erased" => shown_time(erasure.erased_at),
+    "messages to them" => erasure.outbound,
+    "cancelled" => erasure.cancelled,
+    "messages from them" => erasure.inbound,
+    "contacts" => erasure.contacts,
+    "opted out" => erasure.opted_out,
+    "not confirmed" => erasure.missing,
+};
 
 /// Subcommands of `zajil person`.
 #[derive(Debug, Subcommand)]

@@ -13,34 +13,34 @@ use super::batch::rules::NONE;
 use super::{OperatorArgs, connect, examples};
 use crate::client::Client;
 use crate::exit::UsageError;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns, shown};
 use crate::settings::Settings;
 
 mod changes;
 
 pub(super) use changes::PriceChanges;
 
-const PRICES: &[Column<Price>] = &[
-    ("category", |price| shown(&price.category)),
-    ("country", |price| shown(&price.country)),
-    ("price", |price| shown(&price.price)),
-];
+const PRICES: &[Column<Price>] = columns! { |price|
+    "category" => price.category,
+    "country" => price.country,
+    "price" => price.price,
+};
 
-const EARLIER_PRICES: &[Column<EarlierPrice>] = &[
-    ("category", |price| shown(&price.category)),
-    ("country", |price| shown(&price.country)),
-    ("earlier price", |price| shown(&price.price)),
-    ("currency", |price| shown(&price.currency)),
-    ("replaced on", |price| price.until.to_string()),
-];
+const EARLIER_PRICES: &[Column<EarlierPrice>] = columns! { |price|
+    "category" => price.category,
+    "country" => price.country,
+    "earlier price" => price.price,
+    "currency" => price.currency,
+    "replaced on" => price.until,
+};
 
-const UPCOMING_PRICES: &[Column<UpcomingPrice>] = &[
-    ("category", |price| shown(&price.category)),
-    ("country", |price| shown(&price.country)),
-    ("upcoming price", |price| shown(&price.price)),
-    ("currency", |price| shown(&price.currency)),
-    ("first day", |price| price.first_day.to_string()),
-];
+const UPCOMING_PRICES: &[Column<UpcomingPrice>] = columns! { |price|
+    "category" => price.category,
+    "country" => price.country,
+    "upcoming price" => price.price,
+    "currency" => price.currency,
+    "first day" => price.first_day,
+};
 
 /// Subcommands of `zajil price`.
 #[derive(Debug, Subcommand)]

@@ -18,19 +18,19 @@ use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples};
 use crate::client::{Client, NodeClient};
 use crate::input;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
 
 mod doubtful;
 mod possible;
 
-const COLUMNS: &[Column<Suppression>] = &[
-    ("recipient", |opt_out| shown(&opt_out.phone_number)),
-    ("scope", |opt_out| shown(&opt_out.scope)),
-    ("reason", |opt_out| shown(&opt_out.reason)),
-    ("source", |opt_out| shown(&opt_out.source)),
-    ("created", |opt_out| shown_time(opt_out.created_at)),
-];
+const COLUMNS: &[Column<Suppression>] = columns! { |opt_out|
+    "recipient" => opt_out.phone_number,
+    "scope" => opt_out.scope,
+    "reason" => opt_out.reason,
+    "source" => opt_out.source,
+    "created" => shown_time(opt_out.created_at),
+};
 
 /// Subcommands of `zajil opt-out`.
 #[derive(Debug, Subcommand)]

@@ -17,32 +17,32 @@ use zajil_tasks::boxed;
 use super::{OperatorArgs, connect, examples};
 use crate::client::{Client, NodeClient, entries};
 use crate::exit::NotFound;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
 
 mod creations;
 
-const LIST_COLUMNS: &[Column<AccountUser>] = &[
-    ("id", |user| shown(&user.id)),
-    ("email", |user| shown(&user.email)),
-    ("name", |user| shown(&user.name)),
-    ("account", |user| shown(&user.account_id)),
-    ("role", |user| shown(&user.role)),
-    ("operator", |user| shown(&user.operator)),
-    ("disabled", |user| shown(&user.disabled)),
-    ("created", |user| shown_time(user.created_at)),
-    ("manages accounts", |user| shown(&user.manages_accounts)),
-];
+const LIST_COLUMNS: &[Column<AccountUser>] = columns! { |user|
+    "id" => user.id,
+    "email" => user.email,
+    "name" => user.name,
+    "account" => user.account_id,
+    "role" => user.role,
+    "operator" => user.operator,
+    "disabled" => user.disabled,
+    "created" => shown_time(user.created_at),
+    "manages accounts" => user.manages_accounts,
+};
 
-const COLUMNS: &[Column<AccountUser>] = &[
-    ("user", |user| shown(&user.id)),
-    ("email", |user| shown(&user.email)),
-    ("role", |user| shown(&user.role)),
-    ("operator", |user| shown(&user.operator)),
-    ("disabled", |user| shown(&user.disabled)),
-    ("manages accounts", |user| shown(&user.manages_accounts)),
-    ("subject", |user| shown(&user.sso_subject)),
-];
+const COLUMNS: &[Column<AccountUser>] = columns! { |user|
+    "user" => user.id,
+    "email" => user.email,
+    "role" => user.role,
+    "operator" => user.operator,
+    "disabled" => user.disabled,
+    "manages accounts" => user.manages_accounts,
+    "subject" => user.sso_subject,
+};
 
 /// Subcommands of `zajil user`.
 #[derive(Debug, Subcommand)]

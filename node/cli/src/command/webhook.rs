@@ -11,7 +11,7 @@ use zajil_tasks::boxed;
 
 use super::{SharedArgs, connect_with_key, examples, id};
 use crate::client::{Client, NodeClient, RequestError};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 use crate::settings::Settings;
 
 mod create;
@@ -22,65 +22,47 @@ pub(super) mod screen;
 mod test;
 mod update;
 
-const LIST_COLUMNS: &[Column<ShownEndpoint>] = &[
-    ("id", |webhook| shown(&webhook.id)),
-    ("URL", |webhook| shown(&webhook.url)),
-    ("enabled", |webhook| shown(&webhook.enabled)),
-    ("failing since", |webhook| shown_time(webhook.failing_since)),
-    ("undelivered", screen::undelivered),
-    ("behind", |webhook| {
-        shown(&screen::behind(webhook.behind_seconds))
-    }),
-    ("last failure", screen::last_failure),
-];
+const LIST_COLUMNS: &[Column<ShownEndpoint>] = columns! { |webhook|
+    "id" => webhook.id,
+    "URL" => webhook.url,
+    "enabled" => webhook.enabled,
+    "failing since" => shown_time(webhook.failing_since),
+    "undelivered" => screen::undelivered(webhook),
+    "behind" => screen::behind(webhook.behind_seconds),
+    "last failure" => screen::last_failure(webhook),
+};
 
-const SECRET: &[Column<ShownEndpoint>] = &[
-    ("webhook", |webhook| shown(&webhook.id)),
-    ("secret", |webhook| shown(&webhook.secret)),
-];
+const SECRET: &[Column<ShownEndpoint>] = columns! { |webhook|
+    "webhook" => webhook.id,
+    "secret" => webhook.secret,
+};
 
-const DETAIL_COLUMNS: &[Column<ShownEndpoint>] = &[
-    ("id", |webhook| shown(&webhook.id)),
-    ("URL", |webhook| shown(&webhook.url)),
-    ("enabled", |webhook| shown(&webhook.enabled)),
-    ("disabled because", |webhook| {
-        shown(&webhook.disabled_reason)
-    }),
-    ("events", |webhook| shown(&webhook.events)),
-    ("instances", |webhook| shown(&webhook.instances)),
-    ("statuses", |webhook| shown(&webhook.statuses)),
-    ("skips batch statuses", |webhook| {
-        shown(&webhook.skip_batch_statuses)
-    }),
-    ("format", |webhook| shown(&webhook.format)),
-    ("all changes", |webhook| shown(&webhook.all_changes)),
-    ("events per post", |webhook| shown(&webhook.events_per_post)),
-    ("accepts redirects", |webhook| {
-        shown(&webhook.accept_redirects)
-    }),
-    ("headers", |webhook| shown(&webhook.headers)),
-    ("failing since", |webhook| shown_time(webhook.failing_since)),
-    ("undelivered", screen::undelivered),
-    ("oldest undelivered", |webhook| {
-        shown_time(webhook.oldest_undelivered_at)
-    }),
-    ("behind", |webhook| {
-        shown(&screen::behind(webhook.behind_seconds))
-    }),
-    ("concurrent posts", |webhook| shown(&webhook.concurrency)),
-    ("may have missed", |webhook| {
-        shown(&webhook.last_gap.as_ref().map(screen::gap))
-    }),
-    ("waiting", |webhook| shown(&webhook.waiting)),
-    ("last failure", |webhook| {
-        screen::answer(webhook.last_failure.as_ref(), screen::ON_A_LINE)
-    }),
-    ("next attempt", |webhook| {
-        shown_time(webhook.next_attempt_at)
-    }),
-    ("created", |webhook| shown_time(webhook.created_at)),
-    ("secret", |webhook| shown(&webhook.secret)),
-];
+const DETAIL_COLUMNS: &[Column<ShownEndpoint>] = columns! { |webhook|
+    "id" => webhook.id,
+    "URL" => webhook.url,
+    "enabled" => webhook.enabled,
+    "disabled because" => webhook.disabled_reason,
+    "events" => webhook.events,
+    "instances" => webhook.instances,
+    "statuses" => webhook.statuses,
+    "skips batch statuses" => webhook.skip_batch_statuses,
+    "format" => webhook.format,
+    "all changes" => webhook.all_changes,
+    "events per post" => webhook.events_per_post,
+    "accepts redirects" => webhook.accept_redirects,
+    "headers" => webhook.headers,
+    "failing since" => shown_time(webhook.failing_since),
+    "undelivered" => screen::undelivered(webhook),
+    "oldest undelivered" => shown_time(webhook.oldest_undelivered_at),
+    "behind" => screen::behind(webhook.behind_seconds),
+    "concurrent posts" => webhook.concurrency,
+    "may have missed" => webhook.last_gap.as_ref().map(screen::gap),
+    "waiting" => webhook.waiting,
+    "last failure" => screen::answer(webhook.last_failure.as_ref(), screen::ON_A_LINE),
+    "next attempt" => shown_time(webhook.next_attempt_at),
+    "created" => shown_time(webhook.created_at),
+    "secret" => webhook.secret,
+};
 
 /// Subcommands of `zajil webhook`.
 #[derive(Debug, Subcommand)]

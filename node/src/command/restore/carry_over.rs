@@ -17,7 +17,7 @@ use zajil_node_cli::client::{Client, NodeClient, NodeOptions};
 use zajil_node_cli::command::connect;
 use zajil_node_cli::command::list_file::import::ImportFile;
 use zajil_node_cli::command::list_file::{HiddenRows, RecipientFile};
-use zajil_node_cli::output::{self, Column, shown};
+use zajil_node_cli::output::{self, Column, columns};
 use zajil_node_cli::progress::Progress;
 use zajil_node_cli::settings::Settings;
 use zajil_node_host::clock::SystemClock;
@@ -27,13 +27,13 @@ use super::old_store;
 use crate::command::export::open_folder;
 use crate::config::Config;
 
-const COLUMNS: &[Column<CarriedOver>] = &[
-    ("opt-outs", |total| shown(&total.opt_outs)),
-    ("opt-ins", |total| shown(&total.opt_ins)),
-    ("erasures", |total| shown(&total.erasures)),
-    ("outcomes", |total| shown(&total.outcomes)),
-    ("messages", |total| shown(&total.messages)),
-];
+const COLUMNS: &[Column<CarriedOver>] = columns! { |total|
+    "opt-outs" => total.opt_outs,
+    "opt-ins" => total.opt_ins,
+    "erasures" => total.erasures,
+    "outcomes" => total.outcomes,
+    "messages" => total.messages,
+};
 
 #[derive(Args, Debug)]
 pub struct CarryOverArgs {

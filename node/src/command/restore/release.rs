@@ -13,30 +13,28 @@ use zajil_model::id::BatchId;
 use zajil_node_cli::client::{Client, NodeOptions};
 use zajil_node_cli::command::connect;
 use zajil_node_cli::input;
-use zajil_node_cli::output::{self, Column, shown, shown_time};
+use zajil_node_cli::output::{self, Column, columns, shown, shown_time};
 use zajil_node_cli::settings::Settings;
 
 use super::what_is_missing;
 
-const COLUMNS: &[Column<UnconfirmedBatch>] = &[
-    ("batch", |batch| shown(&batch.id)),
-    ("account", |batch| shown(&batch.account_id)),
-    ("name", |batch| shown(&batch.name)),
-    ("state", |batch| shown(&batch.state)),
-    ("start", |batch| shown_time(batch.start_at)),
-    ("may have left", |batch| {
+const COLUMNS: &[Column<UnconfirmedBatch>] = columns! { |batch|
+    "batch" => batch.id,
+    "account" => batch.account_id,
+    "name" => batch.name,
+    "state" => batch.state,
+    "start" => shown_time(batch.start_at),
+    "may have left" => {
         // Scripts expect a number.
         if is_uncounted(batch) && output::is_terminal() {
             "unknown".to_owned()
         } else {
             shown(&batch.due)
         }
-    }),
-    ("kept", |batch| shown(&batch.kept)),
-    ("note", |batch| {
-        shown(&batch.retried.then_some("was retried"))
-    }),
-];
+    },
+    "kept" => batch.kept,
+    "note" => batch.retried.then_some("was retried"),
+};
 
 const UNCONFIRMED: &str = "These campaigns send nothing, and cannot be retried, \
     until you confirm them.\n\

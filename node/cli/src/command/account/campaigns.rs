@@ -15,26 +15,16 @@ use crate::command::batch::hours;
 use crate::command::batch::rules::{NONE, RuleOptions};
 use crate::command::price::{self, PriceChanges};
 use crate::command::rate;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const RULES: &[Column<AccountSettings>] = &[
-    ("hours", |account| {
-        hours::describe(account.sending_hours.as_ref())
-    }),
-    ("rate", |account| rate::describe(account.rate.as_ref())),
-    ("auto pause", |account| shown(&account.auto_pause)),
-    ("marketing cap", |account| {
-        shown(
-            &account
-                .marketing_cap
-                .map(|cap| MarketingCap::from(cap).to_string()),
-        )
-    }),
-    ("list language", |account| shown(&account.list_language)),
-    ("currency", |account| {
-        shown(&account.prices.as_ref().map(|prices| &prices.currency))
-    }),
-];
+const RULES: &[Column<AccountSettings>] = columns! { |account|
+    "hours" => hours::describe(account.sending_hours.as_ref()),
+    "rate" => rate::describe(account.rate.as_ref()),
+    "auto pause" => account.auto_pause,
+    "marketing cap" => account.marketing_cap.map(|cap| MarketingCap::from(cap).to_string()),
+    "list language" => account.list_language,
+    "currency" => account.prices.as_ref().map(|prices| &prices.currency),
+};
 
 /// Settings for campaigns.
 #[derive(Args, Debug)]

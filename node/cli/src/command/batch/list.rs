@@ -9,7 +9,7 @@ use zajil_contract::words::{BatchPhase, BatchState};
 use super::attempts::if_found;
 use super::screen;
 use crate::client::{Client, NodeClient};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
 /// One page of the API.
 const LISTED: usize = 50;
@@ -20,18 +20,18 @@ const COUNTED: usize = 10;
 /// Requests that one search may take from the quota of a key. Each looks at 1,000 batches.
 const SEARCH_REQUESTS: usize = 20;
 
-const COLUMNS: &[Column<Listed>] = &[
-    ("id", |row| shown(&row.batch.id)),
-    ("name", |row| shown(&row.batch.name)),
-    ("state", |row| match &row.open_retry {
+const COLUMNS: &[Column<Listed>] = columns! { |row|
+    "id" => row.batch.id,
+    "name" => row.batch.name,
+    "state" => match &row.open_retry {
         Some(retry) => format!("retry {}", state(retry)),
         None => state(&row.batch),
-    }),
-    ("sealed", |row| shown(&row.batch.sealed)),
-    ("created", |row| shown_time(row.batch.created_at)),
-    ("rows", |row| shown(&row.taken)),
-    ("messages", |row| shown(&row.counts)),
-];
+    },
+    "sealed" => row.batch.sealed,
+    "created" => shown_time(row.batch.created_at),
+    "rows" => row.taken,
+    "messages" => row.counts,
+};
 
 struct Listed {
     batch: BatchSummary,

@@ -20,41 +20,39 @@ use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
 use crate::command::template::stop_buttons;
 use crate::input::{name, open};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
 /// Maximum size of a list in bytes: the node accepts forms of up to 64 MiB.
 const MAX_LIST: u64 = 63 << 20;
 
-const LIST: &[Column<Preview>] = &[
-    ("format", |preview| shown(&preview.format)),
-    ("encoding", |preview| shown(&preview.encoding)),
-    ("separator", |preview| match preview.delimiter {
+const LIST: &[Column<Preview>] = columns! { |preview|
+    "format" => preview.format,
+    "encoding" => preview.encoding,
+    "separator" => match preview.delimiter {
         Some('\t') => "tab".to_owned(),
         other => shown(&other),
-    }),
-    ("worksheet", |preview| shown(&preview.worksheet)),
-    ("columns", |preview| shown(&preview.columns)),
-    ("phone numbers", |preview| shown(&preview.recipient_column)),
-    ("because", |preview| shown(&preview.recipient_column_reason)),
-    ("rows", |preview| shown(&preview.rows)),
-    ("hidden", |preview| shown(&preview.hidden)),
-    ("counts", |preview| {
+    },
+    "worksheet" => preview.worksheet,
+    "columns" => preview.columns,
+    "phone numbers" => preview.recipient_column,
+    "because" => preview.recipient_column_reason,
+    "rows" => preview.rows,
+    "hidden" => preview.hidden,
+    "counts" => {
         let mut counts = preview.counts.clone();
         counts.suppressed = counts.opted_out();
-        shown(&counts)
-    }),
-    ("answers", |preview| {
+        counts
+    },
+    "answers" => {
         let columns = preview.answer_columns.iter();
         let columns = columns.map(|it| format!("{} ({})", shown(&it.column), shown(&it.values)));
         Vec::from_iter(columns).join("; ")
-    }),
-    ("capped", |preview| shown(&preview.capped)),
-    ("done by", |preview| shown_time(preview.eta)),
-    ("would expire", |preview| shown(&preview.expiring)),
-    ("stop buttons", |preview| {
-        stop_buttons::describe(preview.stop_buttons.as_deref())
-    }),
-];
+    },
+    "capped" => preview.capped,
+    "done by" => shown_time(preview.eta),
+    "would expire" => preview.expiring,
+    "stop buttons" => stop_buttons::describe(preview.stop_buttons.as_deref()),
+};
 
 /// Prints the preview of the list or the audience. The node stores nothing.
 pub(super) async fn show(client: &NodeClient, args: &SendArgs, json: bool) -> Result<()> {

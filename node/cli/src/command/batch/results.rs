@@ -5,52 +5,46 @@ use zajil_contract::batches::{BatchDetail, Cost, CostItem, LanguageResults, Time
 use zajil_contract::conversions::ConversionFigures;
 use zajil_contract::words::Status;
 
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
 /// Lines of a table. `--json` has all.
 const SHOWN: usize = 12;
 
-const ZONES: &[Column<TimeZoneRows>] = &[
-    ("time zone", |zone| shown(&zone.time_zone)),
-    ("rows to send", |zone| shown(&zone.rows)),
-];
+const ZONES: &[Column<TimeZoneRows>] = columns! { |zone|
+    "time zone" => zone.time_zone,
+    "rows to send" => zone.rows,
+};
 
-const LANGUAGES: &[Column<LanguageResults>] = &[
-    ("language", |one| shown(&one.language)),
-    ("rows", |one| shown(&one.rows)),
-    ("pending", |one| shown(&one.by_status.of(&Status::Pending))),
-    ("sent", |one| shown(&one.by_status.of(&Status::Sent))),
-    ("delivered", |one| {
-        shown(&one.by_status.of(&Status::Delivered))
-    }),
-    ("read", |one| shown(&one.by_status.of(&Status::Read))),
-    ("failed", |one| {
-        shown(&one.shown_counts().of(&Status::Failed))
-    }),
-    ("skipped", |one| shown(&one.skipped)),
-    ("replied", |one| shown(&one.replies)),
-    ("opted out", |one| shown(&one.opt_outs)),
-    ("tapped", |one| {
+const LANGUAGES: &[Column<LanguageResults>] = columns! { |one|
+    "language" => one.language,
+    "rows" => one.rows,
+    "pending" => one.by_status.of(&Status::Pending),
+    "sent" => one.by_status.of(&Status::Sent),
+    "delivered" => one.by_status.of(&Status::Delivered),
+    "read" => one.by_status.of(&Status::Read),
+    "failed" => one.shown_counts().of(&Status::Failed),
+    "skipped" => one.skipped,
+    "replied" => one.replies,
+    "opted out" => one.opt_outs,
+    "tapped" => {
         let taps = one.button_taps.iter();
         let taps = taps.map(|taps| format!("{} \"{}\"", taps.count, shown(&taps.button)));
         Vec::from_iter(taps).join(", ")
-    }),
-];
+    },
+};
 
-const COST: &[Column<CostItem>] = &[
-    ("category", |item| shown(&item.category)),
-    ("country", |item| shown(&item.country)),
-    ("billable", |item| shown(&item.count)),
-    ("price", |item| {
-        if item.is_reported {
-            "as reported by Meta".to_owned()
-        } else {
-            shown(&item.price)
-        }
-    }),
-    ("estimate", |item| shown(&item.estimate)),
-    ("currency", |item| shown(&item.currency)),
-];
+const COST: &[Column<CostItem>] = columns! { |item|
+    "category" => item.category,
+    "country" => item.country,
+    "billable" => item.count,
+    "price" => if item.is_reported {
+        "as reported by Meta".to_owned()
+    } else {
+        shown(&item.price)
+    },
+    "estimate" => item.estimate,
+    "currency" => item.currency,
+};
 
 pub(super) fn zones(zones: &[TimeZoneRows], is_running: bool) -> Option<String> {
     let open: fn(&TimeZoneRows) -> String = if is_running {

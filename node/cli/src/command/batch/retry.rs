@@ -8,12 +8,12 @@ use zajil_contract::route::Fields;
 use crate::client::{Client, NodeClient};
 use crate::command::lookup::{self, Campaign};
 use crate::exit::Failure;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const PREVIEW: &[Column<RetryPreview>] = &[
-    ("rows", |retry| shown(&retry.rows)),
-    ("not before", |retry| shown(&retry.not_before)),
-];
+const PREVIEW: &[Column<RetryPreview>] = columns! { |retry|
+    "rows" => retry.rows,
+    "not before" => retry.not_before,
+};
 
 /// Options of `zajil campaign retry`.
 #[derive(Args, Debug)]

@@ -9,72 +9,52 @@ use zajil_model::problem::INSTANCE_PLACEHOLDER;
 
 use super::{hours, results};
 use crate::command::rate;
-use crate::output::{self, Column, Field, shown, shown_time};
+use crate::output::{self, Column, Field, columns, shown, shown_time};
 
 mod steps;
 
-const COLUMNS: &[Column<BatchDetail>] = &[
-    ("id", |detail| shown(&detail.batch.id)),
-    ("name", |detail| shown(&detail.batch.name)),
-    ("retry of", |detail| shown(&detail.batch.retry_of)),
-    ("retries", |detail| shown(&detail.retries)),
-    ("first batch", |detail| shown(&detail.first_batch)),
-    ("attempts", |detail| shown(&detail.attempts)),
-    ("state", |detail| shown(&detail.batch.state)),
-    ("phase", |detail| phase(&detail.batch)),
-    ("audience", |detail| {
-        steps::sources(detail.batch.audience.as_ref())
-    }),
-    ("without", |detail| {
-        steps::sources(detail.batch.exclude.as_ref())
-    }),
-    ("audience mode", |detail| {
+const COLUMNS: &[Column<BatchDetail>] = columns! { |detail|
+    "id" => detail.batch.id,
+    "name" => detail.batch.name,
+    "retry of" => detail.batch.retry_of,
+    "retries" => detail.retries,
+    "first batch" => detail.first_batch,
+    "attempts" => detail.attempts,
+    "state" => detail.batch.state,
+    "phase" => phase(&detail.batch),
+    "audience" => steps::sources(detail.batch.audience.as_ref()),
+    "without" => steps::sources(detail.batch.exclude.as_ref()),
+    "audience mode" => {
         let has_sources = detail.batch.audience.is_some() || detail.batch.exclude.is_some();
-        shown(&detail.batch.audience_mode.as_ref().filter(|_| has_sources))
-    }),
-    ("checked", |detail| {
-        shown_time(detail.batch.audience_checked_at)
-    }),
-    ("max people", |detail| shown(&detail.batch.max_people)),
-    ("sealed", |detail| shown(&detail.batch.sealed)),
-    ("rows", |detail| shown(&detail.rows_received)),
-    ("taken", |detail| shown(&detail.taken)),
-    ("excluded", |detail| {
-        shown(&detail.batch.exclude.as_ref().map(|_| detail.excluded))
-    }),
-    ("duplicates", |detail| shown(&detail.duplicate_rows)),
-    ("suppressed", |detail| {
-        shown(&detail.row_counts().opted_out())
-    }),
-    ("no consent", |detail| {
-        shown(&Some(detail.no_consent).filter(|rows| *rows > 0))
-    }),
-    ("only", |detail| shown(&detail.batch.only)),
-    ("date order", |detail| shown(&detail.batch.date_order)),
-    ("not in filter", |detail| {
-        shown(&detail.batch.only.first().map(|_| detail.not_in_filter))
-    }),
-    ("refused", |detail| shown(&detail.refused)),
-    ("messages", |detail| shown(&detail.shown_counts())),
-    ("rate now", |detail| {
-        format!("{:.1} a second", detail.rate_now)
-    }),
-    ("done by", |detail| shown_time(detail.eta)),
-    ("starts", |detail| match detail.batch.state {
+        detail.batch.audience_mode.as_ref().filter(|_| has_sources)
+    },
+    "checked" => shown_time(detail.batch.audience_checked_at),
+    "max people" => detail.batch.max_people,
+    "sealed" => detail.batch.sealed,
+    "rows" => detail.rows_received,
+    "taken" => detail.taken,
+    "excluded" => detail.batch.exclude.as_ref().map(|_| detail.excluded),
+    "duplicates" => detail.duplicate_rows,
+    "suppressed" => detail.row_counts().opted_out(),
+    "no consent" => Some(detail.no_consent).filter(|rows| *rows > 0),
+    "only" => detail.batch.only,
+    "date order" => detail.batch.date_order,
+    "not in filter" => detail.batch.only.first().map(|_| detail.not_in_filter),
+    "refused" => detail.refused,
+    "messages" => detail.shown_counts(),
+    "rate now" => format!("{:.1} a second", detail.rate_now),
+    "done by" => shown_time(detail.eta),
+    "starts" => match detail.batch.state {
         BatchState::Draft => shown_time(detail.batch.start_at),
         _ => String::new(),
-    }),
-    ("ends", |detail| shown_time(detail.batch.end_at)),
-    ("hours", |detail| {
-        hours::describe(detail.batch.sending_hours.as_ref())
-    }),
-    ("rate", |detail| rate::describe(detail.batch.rate.as_ref())),
-    ("auto pause", |detail| shown(&detail.batch.auto_pause)),
-    ("retry declined", |detail| {
-        shown(&detail.batch.retry_declined.then_some(true))
-    }),
-    ("not confirmed", |detail| shown(&detail.missing)),
-];
+    },
+    "ends" => shown_time(detail.batch.end_at),
+    "hours" => hours::describe(detail.batch.sending_hours.as_ref()),
+    "rate" => rate::describe(detail.batch.rate.as_ref()),
+    "auto pause" => detail.batch.auto_pause,
+    "retry declined" => detail.batch.retry_declined.then_some(true),
+    "not confirmed" => detail.missing,
+};
 
 /// The lines of a retry below its campaign. Its counts are part of those of the campaign.
 const RETRY_FIELDS: [&str; 4] = ["taken", "done by", "starts", "ends"];

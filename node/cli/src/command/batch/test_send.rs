@@ -6,12 +6,12 @@ use zajil_contract::batches::{BatchTest, TestBatch, TestMessage};
 
 use crate::client::{Client, NodeClient};
 use crate::command::lookup;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const COLUMNS: &[Column<TestMessage>] = &[
-    ("message", |test| shown(&test.message_id)),
-    ("to", |test| shown(&test.recipient)),
-];
+const COLUMNS: &[Column<TestMessage>] = columns! { |test|
+    "message" => test.message_id,
+    "to" => test.recipient,
+};
 
 /// Options of `zajil campaign test`.
 #[derive(Args, Debug)]

@@ -9,19 +9,17 @@ use zajil_tasks::boxed;
 
 use super::super::connect;
 use crate::client::{Client, NodeOptions};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
 
-const LIST_COLUMNS: &[Column<NodeReport>] = &[
-    ("node", |node| shown(&node.node)),
-    ("state", |node| shown(&node.state)),
-    ("shards", |node| shown(&node.shards_owned)),
-    ("lease age", |node| {
-        shown(&node.lease_age_ms.flatten().map(seconds))
-    }),
-    ("link", |node| shown(&node.link)),
-    ("version", |node| shown(&node.version)),
-];
+const LIST_COLUMNS: &[Column<NodeReport>] = columns! { |node|
+    "node" => node.node,
+    "state" => node.state,
+    "shards" => node.shards_owned,
+    "lease age" => node.lease_age_ms.flatten().map(seconds),
+    "link" => node.link,
+    "version" => node.version,
+};
 
 const UPGRADE_UNKNOWN: &str = "this node cannot tell whether an upgrade is complete, because it \
     runs the previous version or its database is slow; ask again, or ask another node";

@@ -17,13 +17,13 @@ use crate::client::{Client, NodeClient};
 use crate::command::download::{Readers, download};
 use crate::command::filter::FilterArgs;
 use crate::command::list_file::warnings::BlockWarnings;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 use crate::progress::Progress;
 
-const VALUE_COLUMNS: &[Column<ValueCount>] = &[
-    ("value", |count| shown(&count.value)),
-    ("contacts", |count| shown(&count.rows)),
-];
+const VALUE_COLUMNS: &[Column<ValueCount>] = columns! { |count|
+    "value" => count.value,
+    "contacts" => count.rows,
+};
 
 /// The options that choose contacts.
 #[derive(Args, Debug)]

@@ -13,19 +13,19 @@ use zajil_contract::route::Fields;
 use super::matching::Matching;
 use crate::client::{Client, NodeClient};
 use crate::command::examples;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const COLUMNS: &[Column<ContactGroup>] = &[
-    ("id", |group| shown(&group.id)),
-    ("name", |group| shown(&group.name)),
-    ("size", |group| shown(&group.size)),
-];
+const COLUMNS: &[Column<ContactGroup>] = columns! { |group|
+    "id" => group.id,
+    "name" => group.name,
+    "size" => group.size,
+};
 
-const CHANGE_COLUMNS: &[Column<MembersChanged>] = &[
-    ("changed", |result| shown(&result.changed)),
-    ("size", |result| shown(&result.size)),
-    ("not found", |result| shown(&result.not_found)),
-];
+const CHANGE_COLUMNS: &[Column<MembersChanged>] = columns! { |result|
+    "changed" => result.changed,
+    "size" => result.size,
+    "not found" => result.not_found,
+};
 
 /// Subcommands of `zajil contact group`.
 #[derive(Debug, Subcommand)]

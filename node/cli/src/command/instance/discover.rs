@@ -13,21 +13,21 @@ use super::{fields, pair, secrets};
 use crate::client::{Client, NodeClient};
 use crate::exit::{NotFound, UsageError};
 use crate::input;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns, shown};
 
 /// Options or secrets, by name.
 type Values = BTreeMap<String, String>;
 
 const CLOUD: &str = "cloud";
 
-const COLUMNS: &[Column<DiscoveredNumber>] = &[
-    ("phone number", |number| shown(&number.phone_number)),
-    ("name", |number| shown(&number.display_name)),
-    ("phone_number_id", |number| id(number, "phone_number_id")),
-    ("waba_id", |number| id(number, "waba_id")),
-    ("app_id", |number| id(number, "app_id")),
-    ("account", |number| shown(&number.account_name)),
-];
+const COLUMNS: &[Column<DiscoveredNumber>] = columns! { |number|
+    "phone number" => number.phone_number,
+    "name" => number.display_name,
+    "phone_number_id" => id(number, "phone_number_id"),
+    "waba_id" => id(number, "waba_id"),
+    "app_id" => id(number, "app_id"),
+    "account" => number.account_name,
+};
 
 /// Options of `zajil number discover`.
 #[derive(Args, Debug)]

@@ -10,26 +10,26 @@ use zajil_contract::linked_phones::{
 use super::{Named, pair, show};
 use crate::client::{Client, NodeClient};
 use crate::command::examples;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const GROUPS: &[Column<Group>] = &[
-    ("id", |group| shown(&group.id)),
-    ("name", |group| shown(&group.name)),
-    ("members", |group| shown(&group.size)),
-    ("can send", |group| shown(&group.can_send)),
-];
+const GROUPS: &[Column<Group>] = columns! { |group|
+    "id" => group.id,
+    "name" => group.name,
+    "members" => group.size,
+    "can send" => group.can_send,
+};
 
-const MEMBERS: &[Column<Participant>] = &[
-    ("number", |member| shown(&member.phone_number)),
-    ("hidden id", |member| shown(&member.user_id)),
-    ("admin", |member| shown(&member.admin)),
-];
+const MEMBERS: &[Column<Participant>] = columns! { |member|
+    "number" => member.phone_number,
+    "hidden id" => member.user_id,
+    "admin" => member.admin,
+};
 
-const NUMBERS: &[Column<CheckedNumber>] = &[
-    ("number", |number| shown(&number.phone_number)),
-    ("on WhatsApp", |number| shown(&number.exists)),
-    ("hidden id", |number| shown(&number.user_id)),
-];
+const NUMBERS: &[Column<CheckedNumber>] = columns! { |number|
+    "number" => number.phone_number,
+    "on WhatsApp" => number.exists,
+    "hidden id" => number.user_id,
+};
 
 /// Subcommands for linked phones.
 #[derive(Debug, Subcommand)]

@@ -3,125 +3,63 @@
 use zajil_contract::instances::{HoldShown, InstanceDetail, Pacing, WarningShown};
 
 use crate::command::rate;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
-const COLUMNS: &[Column<InstanceDetail>] = &[
-    ("id", |instance| shown(&instance.id)),
-    ("name", |instance| shown(&instance.instance_name)),
-    ("session", |instance| shown(&instance.connection_status)),
-    ("reason", |instance| shown(&instance.reason)),
-    ("detail", |instance| shown(&instance.session_detail)),
-    ("ban", |instance| {
-        shown(&instance.ban.as_ref().map(|ban| &ban.cause))
+const COLUMNS: &[Column<InstanceDetail>] = columns! { |instance|
+    "id" => instance.id,
+    "name" => instance.instance_name,
+    "session" => instance.connection_status,
+    "reason" => instance.reason,
+    "detail" => instance.session_detail,
+    "ban" => instance.ban.as_ref().map(|ban| &ban.cause),
+    "ban ends" => shown_time(instance.ban.as_ref().and_then(|ban| ban.until)),
+    "ban page" => instance.ban.as_ref().map(|ban| &ban.url),
+    "ban notice" => instance.ban.as_ref().map(|ban| &ban.notice),
+    "number" => instance.phone_number,
+    "first sync" => instance.first_sync.as_ref().map(|sync| {
+        let states = format!("settings {}, history {}", sync.settings, sync.history);
+        match &sync.remedy {
+            Some(remedy) => format!("{states}. {remedy}"),
+            None => states,
+        }
     }),
-    ("ban ends", |instance| {
-        shown_time(instance.ban.as_ref().and_then(|ban| ban.until))
-    }),
-    ("ban page", |instance| {
-        shown(&instance.ban.as_ref().map(|ban| &ban.url))
-    }),
-    ("ban notice", |instance| {
-        shown(&instance.ban.as_ref().map(|ban| &ban.notice))
-    }),
-    ("number", |instance| shown(&instance.phone_number)),
-    ("first sync", |instance| {
-        shown(&instance.first_sync.as_ref().map(|sync| {
-            let states = format!("settings {}, history {}", sync.settings, sync.history);
-            match &sync.remedy {
-                Some(remedy) => format!("{states}. {remedy}"),
-                None => states,
-            }
-        }))
-    }),
-    ("transport", |instance| shown(&instance.transport)),
-    ("pacing", |instance| pacing(&instance.pacing)),
-    ("waiting", |instance| match instance.depth.bulk {
+    "transport" => instance.transport,
+    "pacing" => pacing(&instance.pacing),
+    "waiting" => match instance.depth.bulk {
         0 => shown(&instance.depth),
         _ => shown(&instance.depth) + " (bulk includes campaigns that have not started)",
-    }),
-    ("in flight", |instance| shown(&instance.in_flight)),
-    ("rate now", |instance| output::pace(instance.rate_now)),
-    ("paused", |instance| shown(&instance.paused)),
-    ("account", |instance| {
-        shown(&instance.held.then_some("suspended"))
-    }),
-    ("restrictions", |instance| {
-        shown(&Vec::from_iter(instance.holds.iter().map(hold)))
-    }),
-    ("cannot send", |instance| {
-        shown(&instance.waiting.as_ref().map(|wait| &wait.message))
-    }),
-    ("to do", |instance| {
-        shown(&instance.waiting.as_ref().map(|wait| &wait.remedy))
-    }),
-    ("marketing", |instance| {
+    },
+    "in flight" => instance.in_flight,
+    "rate now" => output::pace(instance.rate_now),
+    "paused" => instance.paused,
+    "account" => instance.held.then_some("suspended"),
+    "restrictions" => Vec::from_iter(instance.holds.iter().map(hold)),
+    "cannot send" => instance.waiting.as_ref().map(|wait| &wait.message),
+    "to do" => instance.waiting.as_ref().map(|wait| &wait.remedy),
+    "marketing" => {
         let wait = instance.marketing_waiting.as_ref();
-        shown(&wait.map(|wait| format!("{} {}", wait.message, shown(&wait.remedy))))
-    }),
-    ("waits until", |instance| {
+        wait.map(|wait| format!("{} {}", wait.message, shown(&wait.remedy)))
+    },
+    "waits until" => {
         let wait = instance.marketing_waiting.as_ref();
         shown_time(wait.and_then(|wait| wait.until))
-    }),
-    ("fault", |instance| {
-        shown(&Vec::from_iter(
-            instance.faults.iter().map(|fault| &fault.message),
-        ))
-    }),
-    ("fault since", |instance| {
-        shown_time(instance.faults.first().map(|fault| fault.since))
-    }),
-    ("remedy", |instance| {
-        shown(&instance.faults.first().map(|fault| &fault.remedy))
-    }),
-    ("last warning", |instance| {
-        shown(&last_warning(instance).map(|warning| &warning.message))
-    }),
-    ("warned", |instance| {
-        shown_time(last_warning(instance).map(|warning| warning.at))
-    }),
-    ("advice", |instance| {
-        shown(&last_warning(instance).map(|warning| &warning.remedy))
-    }),
-    ("quality", |instance| shown(&instance.quality)),
-    ("messaging limit", |instance| {
-        shown(&instance.messaging_limit.as_deref().map(messaging_limit))
-    }),
-    ("first contacts", |instance| {
-        shown(
-            &instance
-                .first_contacts
-                .as_ref()
-                .map(|contacts| &contacts.used),
-        )
-    }),
-    ("allowed a day", |instance| {
-        shown(
-            &instance
-                .first_contacts
-                .as_ref()
-                .map(|contacts| &contacts.limit),
-        )
-    }),
-    ("WhatsApp quota", |instance| {
-        shown(
-            &instance
-                .first_contacts
-                .as_ref()
-                .map(|contacts| &contacts.quota),
-        )
-    }),
-    ("new chats wait", |instance| {
-        shown(
-            &instance
-                .first_contacts
-                .as_ref()
-                .map(|contacts| &contacts.remedy),
-        )
-    }),
-    ("webhook", |instance| shown(&instance.webhook_url)),
-    ("created", |instance| shown_time(instance.created_at)),
-    ("not confirmed", |instance| shown(&instance.missing)),
-];
+    },
+    "fault" => Vec::from_iter(instance.faults.iter().map(|fault| &fault.message)),
+    "fault since" => shown_time(instance.faults.first().map(|fault| fault.since)),
+    "remedy" => instance.faults.first().map(|fault| &fault.remedy),
+    "last warning" => last_warning(instance).map(|warning| &warning.message),
+    "warned" => shown_time(last_warning(instance).map(|warning| warning.at)),
+    "advice" => last_warning(instance).map(|warning| &warning.remedy),
+    "quality" => instance.quality,
+    "messaging limit" => instance.messaging_limit.as_deref().map(messaging_limit),
+    "first contacts" => instance.first_contacts.as_ref().map(|contacts| &contacts.used),
+    "allowed a day" => instance.first_contacts.as_ref().map(|contacts| &contacts.limit),
+    "WhatsApp quota" => instance.first_contacts.as_ref().map(|contacts| &contacts.quota),
+    "new chats wait" => instance.first_contacts.as_ref().map(|contacts| &contacts.remedy),
+    "webhook" => instance.webhook_url,
+    "created" => shown_time(instance.created_at),
+    "not confirmed" => instance.missing,
+};
 
 pub(super) fn text(instance: &InstanceDetail) -> String {
     let mut fields = output::fields(instance, COLUMNS);

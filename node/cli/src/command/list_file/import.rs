@@ -17,56 +17,46 @@ use super::{HiddenRows, RecipientFile, add_names};
 use crate::client::NodeClient;
 use crate::command::filter::FilterArgs;
 use crate::exit::Failure;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 use crate::progress::Progress;
 
-const COLUMNS: &[Column<Imported>] = &[
-    ("rows", |total| shown(&total.rows)),
-    ("added", |total| shown(&total.added)),
-    ("existed already", |total| shown(&total.existing)),
-    ("joined a group", |total| {
-        shown(&total.contacts.as_ref().map(|contacts| contacts.joined))
-    }),
-    ("renamed", |total| {
-        shown(&total.contacts.as_ref().map(|contacts| contacts.renamed))
-    }),
-    ("updated", |total| {
-        shown(&total.contacts.as_ref().map(|contacts| contacts.updated))
-    }),
-    ("can get marketing", |total| {
+const COLUMNS: &[Column<Imported>] = columns! { |total|
+    "rows" => total.rows,
+    "added" => total.added,
+    "existed already" => total.existing,
+    "joined a group" => total.contacts.as_ref().map(|contacts| contacts.joined),
+    "renamed" => total.contacts.as_ref().map(|contacts| contacts.renamed),
+    "updated" => total.contacts.as_ref().map(|contacts| contacts.updated),
+    "can get marketing" => {
         let contacts = total.contacts.as_ref();
-        shown(&contacts.and_then(|contacts| contacts.can_get_marketing))
-    }),
-    ("refused", |total| shown(&total.refused)),
-    ("hidden", |total| shown(&total.hidden)),
-    ("left out", |total| shown(&total.left_out)),
-    ("kept columns", |total| {
-        shown(&total.contacts.as_ref().map(|contacts| &contacts.columns))
-    }),
-    ("ignored columns", |total| shown(&total.ignored_columns)),
-    ("not confirmed", |total| shown(&total.missing)),
-];
+        contacts.and_then(|contacts| contacts.can_get_marketing)
+    },
+    "refused" => total.refused,
+    "hidden" => total.hidden,
+    "left out" => total.left_out,
+    "kept columns" => total.contacts.as_ref().map(|contacts| &contacts.columns),
+    "ignored columns" => total.ignored_columns,
+    "not confirmed" => total.missing,
+};
 
-const CHANGE_COLUMNS: &[Column<ChangedColumn>] = &[
-    ("column", |changed| shown(&changed.column)),
-    ("emptied", |changed| shown(&changed.emptied)),
-    ("replaced", |changed| shown(&changed.replaced)),
-    ("people whose rows differ", |changed| {
-        shown(&changed.differing)
-    }),
-];
+const CHANGE_COLUMNS: &[Column<ChangedColumn>] = columns! { |changed|
+    "column" => changed.column,
+    "emptied" => changed.emptied,
+    "replaced" => changed.replaced,
+    "people whose rows differ" => changed.differing,
+};
 
-const OVERRULING_COLUMNS: &[Column<OverrulingColumn>] = &[
-    ("column", |own| shown(&own.column)),
-    ("says", |own| shown(&own.answer)),
-    ("people who had said the opposite", |own| shown(&own.people)),
-    ("for example", |own| shown(&own.examples)),
-];
+const OVERRULING_COLUMNS: &[Column<OverrulingColumn>] = columns! { |own|
+    "column" => own.column,
+    "says" => own.answer,
+    "people who had said the opposite" => own.people,
+    "for example" => own.examples,
+};
 
-const REFUSAL_COLUMNS: &[Column<RefusedRowBody>] = &[
-    ("line", |row| shown(&row.line)),
-    ("error", |row| shown(&row.errors)),
-];
+const REFUSAL_COLUMNS: &[Column<RefusedRowBody>] = columns! { |row|
+    "line" => row.line,
+    "error" => row.errors,
+};
 
 /// Number of refused rows that are shown.
 const SHOWN_REFUSALS: usize = 100;

@@ -10,19 +10,17 @@ use zajil_node_host::clock::SystemClock;
 
 use crate::client::{Client, NodeClient, entries};
 use crate::command::{duration, explain_instances, lookup, utc_day};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 
-const COLUMNS: &[Column<MessageSummary>] = &[
-    ("id", |message| shown(&message.id)),
-    ("recipient", |message| shown(&message.recipient_number)),
-    ("type", |message| shown(&message.message_type)),
-    ("status", |message| shown(&message.status)),
-    ("instance", |message| shown(&message.instance.name)),
-    ("created", |message| shown_time(message.created_at)),
-    ("reason", |message| {
-        shown(&message.error.as_ref().map(|error| &error.message))
-    }),
-];
+const COLUMNS: &[Column<MessageSummary>] = columns! { |message|
+    "id" => message.id,
+    "recipient" => message.recipient_number,
+    "type" => message.message_type,
+    "status" => message.status,
+    "instance" => message.instance.name,
+    "created" => shown_time(message.created_at),
+    "reason" => message.error.as_ref().map(|error| &error.message),
+};
 
 /// Options of `zajil message list`.
 #[derive(Args, Debug)]

@@ -10,25 +10,17 @@ use zajil_node_host::clock::SystemClock;
 
 use crate::client::{Client, NodeClient, entries};
 use crate::command::{duration, explain_instances, utc_day};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 
-const COLUMNS: &[Column<Inbound>] = &[
-    ("id", |reply| shown(&reply.id)),
-    ("written", |reply| shown_time(reply.written_at)),
-    ("from", |reply| {
-        shown(
-            &reply
-                .sender
-                .phone_number
-                .as_ref()
-                .or(reply.sender.user_id.as_ref()),
-        )
-    }),
-    ("name", |reply| shown(&reply.sender.name)),
-    ("instance", |reply| shown(&reply.instance.name)),
-    ("type", |reply| shown(&reply.message_type)),
-    ("content", |reply| shown(&reply.content)),
-];
+const COLUMNS: &[Column<Inbound>] = columns! { |reply|
+    "id" => reply.id,
+    "written" => shown_time(reply.written_at),
+    "from" => reply.sender.phone_number.as_ref().or(reply.sender.user_id.as_ref()),
+    "name" => reply.sender.name,
+    "instance" => reply.instance.name,
+    "type" => reply.message_type,
+    "content" => reply.content,
+};
 
 /// Options of `zajil message replies`. `zajil person show` has those of one person.
 #[derive(Args, Debug)]

@@ -2,22 +2,22 @@
 
 use zajil_contract::operations::DutyReport;
 
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
 /// Time for which a duty must have been failing to count as a problem. Shorter failures are normal
 /// while a node is replaced, and the table shows them anyway.
 const PROBLEM_AFTER_SECONDS: u64 = 60;
 
-const COLUMNS: &[Column<DutyReport>] = &[
-    ("duty", |duty| shown(&duty.name)),
-    ("backlog", |duty| shown(&duty.backlog)),
-    ("last success", |duty| shown_time(duty.last_success_at)),
-    ("last error", |duty| {
+const COLUMNS: &[Column<DutyReport>] = columns! { |duty|
+    "duty" => duty.name,
+    "backlog" => duty.backlog,
+    "last success" => shown_time(duty.last_success_at),
+    "last error" => {
         let time = shown_time(duty.last_error_at);
         let error = duty.last_error.as_ref();
         error.map_or_else(String::new, |error| format!("{time}: {}", shown(error)))
-    }),
-];
+    },
+};
 
 /// Returns nothing for a node of 0.4, which does not report its duties.
 pub(super) fn table(duties: &[DutyReport]) -> String {

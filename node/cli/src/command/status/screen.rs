@@ -2,39 +2,33 @@
 
 use super::{InstanceLine, Overview, WebhookLine, duties};
 use crate::command::webhook::screen::{last_failure, undelivered};
-use crate::output::{self, Column, pace, shown, shown_time};
+use crate::output::{self, Column, columns, pace, shown_time};
 
-const SUMMARY: &[Column<Overview>] = &[
-    ("ready", |overview| {
-        shown(if overview.ready { "yes" } else { "no" })
-    }),
-    ("nodes", |overview| shown(&overview.nodes)),
-    ("instances", |overview| shown(&overview.sessions)),
-    ("waiting", |overview| shown(&overview.waiting)),
-    ("today", |overview| shown(&overview.today)),
-];
+const SUMMARY: &[Column<Overview>] = columns! { |overview|
+    "ready" => if overview.ready { "yes" } else { "no" },
+    "nodes" => overview.nodes,
+    "instances" => overview.sessions,
+    "waiting" => overview.waiting,
+    "today" => overview.today,
+};
 
-const INSTANCES: &[Column<InstanceLine>] = &[
-    ("instance", |line| shown(&line.name)),
-    ("session", |line| shown(&line.session)),
-    ("waiting", |line| shown(&line.waiting)),
-    ("in flight", |line| shown(&line.in_flight)),
-    ("pace", |line| shown(&line.rate_now.map(pace))),
-    ("problems", |line| shown(&line.problems)),
-];
+const INSTANCES: &[Column<InstanceLine>] = columns! { |line|
+    "instance" => line.name,
+    "session" => line.session,
+    "waiting" => line.waiting,
+    "in flight" => line.in_flight,
+    "pace" => line.rate_now.map(pace),
+    "problems" => line.problems,
+};
 
-const WEBHOOKS: &[Column<WebhookLine>] = &[
-    ("webhook", |line| shown(&line.webhook.id)),
-    ("URL", |line| shown(&line.webhook.url)),
-    ("undelivered", |line| undelivered(&line.webhook)),
-    ("failing since", |line| {
-        shown_time(line.webhook.failing_since)
-    }),
-    ("last failure", |line| last_failure(&line.webhook)),
-    ("next attempt", |line| {
-        shown_time(line.webhook.next_attempt_at)
-    }),
-];
+const WEBHOOKS: &[Column<WebhookLine>] = columns! { |line|
+    "webhook" => line.webhook.id,
+    "URL" => line.webhook.url,
+    "undelivered" => undelivered(&line.webhook),
+    "failing since" => shown_time(line.webhook.failing_since),
+    "last failure" => last_failure(&line.webhook),
+    "next attempt" => shown_time(line.webhook.next_attempt_at),
+};
 
 pub(super) fn text(overview: &Overview) -> String {
     let mut text = output::record(overview, SUMMARY);

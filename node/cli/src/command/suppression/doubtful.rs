@@ -8,14 +8,14 @@ use zajil_contract::opt_outs::{
 
 use super::possible::Person;
 use crate::client::{Client, NodeClient};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
-const COLUMNS: &[Column<DoubtfulOptOut>] = &[
-    ("recipient", |entry| shown(&entry.phone_number)),
-    ("written", |entry| shown_time(entry.written_at)),
-    ("scope", |entry| shown(&entry.scope)),
-    ("reply", |entry| shown(&entry.text)),
-];
+const COLUMNS: &[Column<DoubtfulOptOut>] = columns! { |entry|
+    "recipient" => entry.phone_number,
+    "written" => shown_time(entry.written_at),
+    "scope" => entry.scope,
+    "reply" => entry.text,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum DoubtfulAction {

@@ -10,15 +10,15 @@ use zajil_contract::words::OptOutScope;
 
 use crate::client::{Client, NodeClient};
 use crate::command::examples;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
-const COLUMNS: &[Column<PossibleOptOut>] = &[
-    ("recipient", |entry| shown(&entry.phone_number)),
-    ("written", |entry| shown_time(entry.written_at)),
-    ("stops marketing", |entry| shown(&entry.stops_marketing)),
-    ("type", |entry| shown(&entry.message_type)),
-    ("reply", |entry| shown(&entry.text)),
-];
+const COLUMNS: &[Column<PossibleOptOut>] = columns! { |entry|
+    "recipient" => entry.phone_number,
+    "written" => shown_time(entry.written_at),
+    "stops marketing" => entry.stops_marketing,
+    "type" => entry.message_type,
+    "reply" => entry.text,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum PossibleAction {

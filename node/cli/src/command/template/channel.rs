@@ -22,18 +22,18 @@ use super::stop_buttons;
 use crate::client::{Client, NodeClient, entries};
 use crate::command::explain_instances;
 use crate::exit::{NotFound, UsageError};
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns, shown};
 
-pub(super) const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
-    ("name", |template| shown(&template.name)),
-    ("language", |template| shown(&template.language)),
-    ("category", |template| shown(&template.category)),
-    ("status", |template| shown(&template.status)),
-    ("parameters", |template| shown(&template.parameters)),
-    ("instance", |template| shown(&template.instance.name)),
-    ("quality", |template| shown(&template.quality)),
-    ("rejected for", |template| shown(&template.rejection_reason)),
-];
+pub(super) const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = columns! { |template|
+    "name" => template.name,
+    "language" => template.language,
+    "category" => template.category,
+    "status" => template.status,
+    "parameters" => template.parameters,
+    "instance" => template.instance.name,
+    "quality" => template.quality,
+    "rejected for" => template.rejection_reason,
+};
 
 #[derive(Args, Debug)]
 pub struct Named {

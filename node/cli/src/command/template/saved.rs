@@ -7,18 +7,18 @@ use zajil_contract::templates::{
 
 use crate::client::{Client, NodeClient};
 use crate::input;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 
 /// All but the content.
 const LIST_COLUMNS: &[Column<Template>] = DETAIL_COLUMNS.split_at(DETAIL_COLUMNS.len() - 1).0;
 
-const DETAIL_COLUMNS: &[Column<Template>] = &[
-    ("id", |template| shown(&template.id)),
-    ("name", |template| shown(&template.name)),
-    ("variables", |template| shown(&template.variables)),
-    ("created", |template| shown_time(template.created_at)),
-    ("content", |template| shown(&template.content)),
-];
+const DETAIL_COLUMNS: &[Column<Template>] = columns! { |template|
+    "id" => template.id,
+    "name" => template.name,
+    "variables" => template.variables,
+    "created" => shown_time(template.created_at),
+    "content" => template.content,
+};
 
 pub(super) async fn list(client: &NodeClient, limit: u32, json: bool) -> Result<()> {
     let texts = client.list(ListTemplates::call(), limit as usize).await?;

@@ -9,13 +9,13 @@ use zajil_contract::channel_templates::{
 use zajil_contract::words::OptOutScope;
 
 use crate::client::{Client, NodeClient};
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns, shown};
 
-const COLUMNS: &[Column<DeclaredStopButton>] = &[
-    ("template", |button| shown(&button.name)),
-    ("label", |button| shown(&button.label)),
-    ("stops", |button| shown(&button.scope)),
-];
+const COLUMNS: &[Column<DeclaredStopButton>] = columns! { |button|
+    "template" => button.name,
+    "label" => button.label,
+    "stops" => button.scope,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum StopButtonAction {

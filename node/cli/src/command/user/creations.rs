@@ -5,16 +5,16 @@ use zajil_contract::users::creations::{Creation, ListAllCreations, ListCreations
 use zajil_contract::words::Involvement;
 
 use crate::client::{Client, NodeClient, NodeOptions};
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown, shown_time};
 
-const COLUMNS: &[Column<Creation>] = &[
-    ("account", |one| shown(&one.account_name)),
-    ("kind", |one| shown(&one.kind)),
-    ("id", |one| shown(&one.id)),
-    ("name", |one| shown(&one.name)),
-    ("involvement", |one| shown(&one.involvement)),
-    ("created", |one| shown_time(one.created_at)),
-];
+const COLUMNS: &[Column<Creation>] = columns! { |one|
+    "account" => one.account_name,
+    "kind" => one.kind,
+    "id" => one.id,
+    "name" => one.name,
+    "involvement" => one.involvement,
+    "created" => shown_time(one.created_at),
+};
 
 const ADVICE: &str = "\
 Nothing was revoked. To end an access, add --account ACCOUNT to one of these commands:

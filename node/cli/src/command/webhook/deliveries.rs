@@ -7,23 +7,19 @@ use zajil_contract::webhooks::{ListWebhookDeliveries, ShownDelivery};
 use super::screen;
 use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::{self, Column, shown, shown_time};
+use crate::output::{self, Column, columns, shown_time};
 
 /// Columns of the table. `attempts` starts with the newest attempt. The times come last, so that a
 /// narrow terminal wraps only them.
-const COLUMNS: &[Column<ShownDelivery>] = &[
-    ("delivery", |delivery| shown(&delivery.id)),
-    ("event", |delivery| shown(delivery.label())),
-    ("message", |delivery| shown(&delivery.message_id)),
-    ("result", |delivery| shown(&delivery.result)),
-    ("answer", screen::last_answer),
-    ("last attempt", |delivery| {
-        shown_time(delivery.attempts.first().map(|last| last.at))
-    }),
-    ("next attempt", |delivery| {
-        shown_time(delivery.next_attempt_at)
-    }),
-];
+const COLUMNS: &[Column<ShownDelivery>] = columns! { |delivery|
+    "delivery" => delivery.id,
+    "event" => delivery.label(),
+    "message" => delivery.message_id,
+    "result" => delivery.result,
+    "answer" => screen::last_answer(delivery),
+    "last attempt" => shown_time(delivery.attempts.first().map(|last| last.at)),
+    "next attempt" => shown_time(delivery.next_attempt_at),
+};
 
 /// Options of `zajil webhook deliveries`.
 #[derive(Args, Debug)]

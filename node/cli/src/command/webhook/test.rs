@@ -7,14 +7,14 @@ use zajil_contract::words::EventType;
 
 use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, columns};
 
-const ANSWER: &[Column<ReceiverAnswer>] = &[
-    ("status", |answer| shown(&answer.status)),
-    ("milliseconds", |answer| shown(&answer.duration_ms)),
-    ("error", |answer| shown(&answer.error)),
-    ("response", |answer| shown(&answer.response)),
-];
+const ANSWER: &[Column<ReceiverAnswer>] = columns! { |answer|
+    "status" => answer.status,
+    "milliseconds" => answer.duration_ms,
+    "error" => answer.error,
+    "response" => answer.response,
+};
 
 /// Options of `zajil webhook test`.
 #[derive(Args, Debug)]

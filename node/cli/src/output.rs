@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, IsTerminal, Write};
 use std::sync::Mutex;
 
+use anyhow::Result;
 use console::{Alignment, measure_text_width, pad_str};
 use serde_json::{Value, json};
 use zajil_client::Reply;
@@ -53,12 +54,12 @@ pub fn is_terminal() -> bool {
 }
 
 /// Prints a list as an aligned table or as JSON.
-pub fn print_table<T>(list: &Reply<Vec<T>>, columns: &[Column<T>], json: bool) -> io::Result<()> {
+pub fn print_table<T>(list: &Reply<Vec<T>>, columns: &[Column<T>], json: bool) -> Result<()> {
     print_reply(list, json, |rows| table(rows, columns))
 }
 
 /// Prints one object as JSON, or with a line for each column that has a value.
-pub fn print_record<T>(reply: &Reply<T>, columns: &[Column<T>], json: bool) -> io::Result<()> {
+pub fn print_record<T>(reply: &Reply<T>, columns: &[Column<T>], json: bool) -> Result<()> {
     print_reply(reply, json, |thing| record(thing, columns))
 }
 
@@ -67,7 +68,7 @@ pub fn print_reply<T>(
     reply: &Reply<T>,
     json: bool,
     describe: impl FnOnce(&T) -> String,
-) -> io::Result<()> {
+) -> Result<()> {
     if json {
         return print_json(&reply.json());
     }
@@ -75,12 +76,12 @@ pub fn print_reply<T>(
 }
 
 /// Prints a result that the command has put together, as JSON or as a text for people.
-pub fn print_either(value: &Value, text: &str, json: bool) -> io::Result<()> {
+pub fn print_either(value: &Value, text: &str, json: bool) -> Result<()> {
     if json { print_json(value) } else { print(text) }
 }
 
 /// Prints that something is done, for requests without data in the response.
-pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
+pub fn print_done(sentence: &str, json: bool) -> Result<()> {
     print_either(
         &json!({ "message": sentence }),
         &format!("{sentence}\n"),
@@ -89,7 +90,7 @@ pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
 }
 
 /// Prints a value as JSON with line breaks.
-pub fn print_json(value: &Value) -> io::Result<()> {
+pub fn print_json(value: &Value) -> Result<()> {
     print(&safe_json(&format!("{value:#}\n")))
 }
 
@@ -130,8 +131,8 @@ pub fn aligned(fields: &[Field]) -> String {
 }
 
 /// Prints a text. Unlike `print!`, does not panic if the reader has closed the pipe.
-pub fn print(text: &str) -> io::Result<()> {
-    io::stdout().lock().write_all(text.as_bytes())
+pub fn print(text: &str) -> Result<()> {
+    Ok(io::stdout().lock().write_all(text.as_bytes())?)
 }
 
 /// Prints a line and ignores errors: a node continues even if its standard output is closed.

@@ -93,7 +93,7 @@ async fn create(settings: &Settings, target: &NodeOptions, file: &Path) -> Resul
         .call(CreateBackup::call(NewBackup::fields().file(name)))
         .await?;
     let done = format!("backed up to {} on the node's machine", file.display());
-    Ok(output::print_done(&done, target.json)?)
+    output::print_done(&done, target.json)
 }
 
 fn verify(file: &Path, json: bool) -> Result<ExitCode> {

@@ -223,7 +223,7 @@ async fn suspend(client: &NodeClient, account: &str, suspended: bool, json: bool
         .suspended(suspended);
     let reply = client.call(SuspendAccount::call(body)).await?;
     output::warnings(&reply);
-    Ok(output::print_record(&reply, COLUMNS, json)?)
+    output::print_record(&reply, COLUMNS, json)
 }
 
 #[boxed(?Send)]
@@ -251,7 +251,7 @@ pub async fn run(settings: &Settings, mut args: OperatorArgs<AccountAction>) -> 
         }
         AccountAction::List => {
             let accounts = client.call(ListAccounts::call()).await?;
-            return Ok(output::print_table(&accounts, COLUMNS, json)?);
+            return output::print_table(&accounts, COLUMNS, json);
         }
         AccountAction::Create {
             name,
@@ -303,5 +303,5 @@ pub async fn run(settings: &Settings, mut args: OperatorArgs<AccountAction>) -> 
         }
     };
     output::warnings(&reply);
-    Ok(output::print_record(&reply, COLUMNS, json)?)
+    output::print_record(&reply, COLUMNS, json)
 }

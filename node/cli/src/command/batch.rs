@@ -322,5 +322,5 @@ async fn show<R: JsonRoute<Data = BatchDetail>>(
 ) -> Result<()> {
     let batch = client.call(call).await?;
     output::warnings(&batch);
-    Ok(output::print_reply(&batch, json, screen::text)?)
+    output::print_reply(&batch, json, screen::text)
 }

@@ -234,20 +234,20 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
         ContactAction::List { choice, limit } => {
             let contacts = choice.list(&client, limit as usize).await?;
             output::warnings(&contacts);
-            return Ok(output::print_table(&contacts, COLUMNS, json)?);
+            return output::print_table(&contacts, COLUMNS, json);
         }
         ContactAction::Count { choice, by } => {
             return choice.print_count(&client, by.as_deref(), json).await;
         }
         ContactAction::Columns => {
             let names = client.call(ListContactColumns::call()).await?;
-            return Ok(output::print_reply(&names, json, |names| {
+            return output::print_reply(&names, json, |names| {
                 names
                     .columns
                     .iter()
                     .map(|name| shown(name) + "\n")
                     .collect()
-            })?);
+            });
         }
         ContactAction::Export { file, choice } => {
             return choice.export(&client, file.as_deref()).await;
@@ -314,8 +314,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             for cause in &reply.causes {
                 output::warning(&cause.message);
             }
-            output::print_done(&format!("contact {id} is removed"), json)?;
-            return Ok(());
+            return output::print_done(&format!("contact {id} is removed"), json);
         }
         ContactAction::Group(action) => return group::run(&client, action, json).await,
         ContactAction::Show { contact } => {
@@ -347,7 +346,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
         }
     };
     output::warnings(&contact);
-    Ok(output::print_reply(&contact, json, describe)?)
+    output::print_reply(&contact, json, describe)
 }
 
 fn describe(contact: &Contact) -> String {

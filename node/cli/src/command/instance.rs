@@ -241,7 +241,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
         InstanceAction::Discover(search) => discover::run(client, search, json).await,
         InstanceAction::List => {
             let instances = client.call(ListInstances::call()).await?;
-            Ok(output::print_table(&instances, LIST_COLUMNS, json)?)
+            output::print_table(&instances, LIST_COLUMNS, json)
         }
         InstanceAction::Show(named) => show(client, GetInstance::call(named.instance), json).await,
         InstanceAction::Check(named) => check::run(client, &named.instance, json).await,
@@ -251,7 +251,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let body = Registration::fields().pin(secrets::read_one("--pin", "PIN", &pin)?);
             client.call(RegisterInstance::call(&instance, body)).await?;
             let done = format!("the number of {instance} is registered");
-            Ok(output::print_done(&done, json)?)
+            output::print_done(&done, json)
         }
         InstanceAction::Secrets { instance, secrets } => {
             let change = UpdateArgs {
@@ -312,5 +312,5 @@ async fn show<R: JsonRoute<Data = InstanceDetail>>(
 ) -> Result<()> {
     let instance = client.call(call).await?;
     output::warnings(&instance);
-    Ok(output::print_reply(&instance, json, screen::text)?)
+    output::print_reply(&instance, json, screen::text)
 }

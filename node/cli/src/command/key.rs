@@ -146,18 +146,18 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
                 .call(CreateApiKey::call(body))
                 .await
                 .map_err(|error| explain_instances(error, "allowed_instances"))?;
-            output::print_record(&key, SECRET, json)?;
+            output::print_record(&key, SECRET, json)
         }
         KeyAction::List => {
             let keys = client.call(ListApiKeys::call()).await?;
-            output::print_table(&keys, LIST_COLUMNS, json)?;
+            output::print_table(&keys, LIST_COLUMNS, json)
         }
         KeyAction::Show { named } => {
             let id = lookup::key(&client, &named).await?;
             let key =
                 entries(client.call(ListApiKeys::call()).await?).find(|key| key.data.id == id);
             let key = key.ok_or_else(|| NotFound(format!("found no key {id}")))?;
-            output::print_either(&key.json, &output::record(&key.data, LIST_COLUMNS), json)?;
+            output::print_either(&key.json, &output::record(&key.data, LIST_COLUMNS), json)
         }
         KeyAction::Update {
             named,
@@ -171,12 +171,12 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
                 .permissions(permissions)
                 .rate_limit(limit);
             let key = client.call(UpdateApiKey::call(id, body)).await?;
-            output::print_record(&key, LIST_COLUMNS, json)?;
+            output::print_record(&key, LIST_COLUMNS, json)
         }
         KeyAction::Revoke { named } => {
             let id = lookup::key(&client, &named).await?;
             client.call(RevokeApiKey::call(id)).await?;
-            output::print_done(&format!("key {id} is revoked"), json)?;
+            output::print_done(&format!("key {id} is revoked"), json)
         }
         KeyAction::Rotate { named, overlap } => {
             let id = lookup::key(&client, &named).await?;
@@ -188,8 +188,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
                     shown_time(end)
                 ));
             }
-            output::print_record(&key, SECRET, json)?;
+            output::print_record(&key, SECRET, json)
         }
     }
-    Ok(())
 }

@@ -34,5 +34,5 @@ pub async fn run(settings: &Settings, args: LogLevelArgs) -> Result<()> {
         }
         None => client.call(GetLogLevel::call()).await?,
     };
-    Ok(output::print_record(&level, COLUMNS, args.target.json)?)
+    output::print_record(&level, COLUMNS, args.target.json)
 }

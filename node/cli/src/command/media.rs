@@ -66,20 +66,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<MediaAction>) -> Result<(
     match args.action {
         MediaAction::Upload { file, name } => {
             let stored = choice::upload(&client, &file, name.as_deref()).await?;
-            output::print_record(&stored, COLUMNS, json)?;
+            output::print_record(&stored, COLUMNS, json)
         }
         MediaAction::Show { id } => {
             let stored = client.call(GetMedia::call(id)).await?;
-            output::print_record(&stored, COLUMNS, json)?;
+            output::print_record(&stored, COLUMNS, json)
         }
         MediaAction::Download { id, file } => {
             let call = GetMediaContent::call(id);
-            download(&client, call, file.as_deref(), Readers::Anybody).await?;
+            download(&client, call, file.as_deref(), Readers::Anybody).await
         }
         MediaAction::Delete { id } => {
             client.call(DeleteMedia::call(id)).await?;
-            output::print_done(&format!("file {id} is deleted"), json)?;
+            output::print_done(&format!("file {id} is deleted"), json)
         }
     }
-    Ok(())
 }

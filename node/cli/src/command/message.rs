@@ -90,24 +90,23 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
     match args.action {
-        MessageAction::Send(args) => send::run(&client, *args, json).await?,
-        MessageAction::Status { id } => status::show(&client, id, json).await?,
-        MessageAction::List(args) => list::run(&client, args, json).await?,
-        MessageAction::Replies(args) => replies::run(&client, args, json).await?,
+        MessageAction::Send(args) => send::run(&client, *args, json).await,
+        MessageAction::Status { id } => status::show(&client, id, json).await,
+        MessageAction::List(args) => list::run(&client, args, json).await,
+        MessageAction::Replies(args) => replies::run(&client, args, json).await,
         MessageAction::Edit { id, content } => {
             let body = MessageEdit::fields().content(input::text(content)?);
             let sent = client.call(EditMessage::call(id, body)).await?;
-            output::print_record(&sent, SENT, json)?;
+            output::print_record(&sent, SENT, json)
         }
         MessageAction::Delete { id } => {
             let sent = client.call(DeleteMessage::call(id)).await?;
-            output::print_record(&sent, SENT, json)?;
+            output::print_record(&sent, SENT, json)
         }
         MessageAction::Votes { id } => {
             let votes = client.call(GetMessageVotes::call(id)).await?;
-            output::print_reply(&votes, json, |votes| output::table(&votes.options, VOTES))?;
+            output::print_reply(&votes, json, |votes| output::table(&votes.options, VOTES))
         }
-        MessageAction::Cancel { id } => status::cancel(&client, id, json).await?,
+        MessageAction::Cancel { id } => status::cancel(&client, id, json).await,
     }
-    Ok(())
 }

@@ -127,11 +127,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<PriceAction>) -> Result
         "earlier_prices": account.earlier_prices,
         "upcoming_prices": account.upcoming_prices,
     });
-    Ok(output::print_either(
-        &all,
-        &text.join("\n"),
-        args.target.json,
-    )?)
+    output::print_either(&all, &text.join("\n"), args.target.json)
 }
 
 /// Returns a table each for today's, earlier and upcoming prices, if there are any.

@@ -76,7 +76,7 @@ pub async fn run(settings: &Settings, args: ReportArgs) -> Result<()> {
         .to(args.to)
         .real_only(args.real_only);
     let report = client.call(call).await?;
-    Ok(output::print_reply(&report, json, describe)?)
+    output::print_reply(&report, json, describe)
 }
 
 fn period(text: &str) -> Result<String, String> {

@@ -119,11 +119,7 @@ pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
         overview.shorten();
     }
     let text = screen::text(&overview);
-    Ok(output::print_either(
-        &json!(overview),
-        &text,
-        args.target.json,
-    )?)
+    output::print_either(&json!(overview), &text, args.target.json)
 }
 
 impl Overview {
@@ -162,5 +158,5 @@ async fn print_health(client: &NodeClient, json: bool) -> Result<()> {
         problems.join("\n  ")
     );
     let value = json!({ "ready": health.ready, "duties": health.duties, "problems": problems });
-    Ok(output::print_either(&value, &text, json)?)
+    output::print_either(&value, &text, json)
 }

@@ -126,12 +126,12 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
             let entries = client
                 .list(ListSuppressions::call().source(source), limit as usize)
                 .await?;
-            output::print_table(&entries, COLUMNS, json)?;
+            output::print_table(&entries, COLUMNS, json)
         }
         SuppressionAction::Add {
             recipients,
             options,
-        } => add(&client, input::lines(recipients)?, &options, json).await?,
+        } => add(&client, input::lines(recipients)?, &options, json).await,
         SuppressionAction::Import { mut list, options } => {
             let call = ImportSuppressions::call()
                 .scope(options.scope)
@@ -144,21 +144,20 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
                     .only(&filter.only)
                     .date_order(&filter.date_order)
             };
-            list.import(&client, call, json).await?;
+            list.import(&client, call, json).await
         }
         SuppressionAction::Export { file } => {
             let call = ExportSuppressions::call();
-            download(&client, call, file.as_deref(), Readers::Owner).await?;
+            download(&client, call, file.as_deref(), Readers::Owner).await
         }
-        SuppressionAction::Possible(action) => possible::run(&client, action, json).await?,
-        SuppressionAction::Doubtful(action) => doubtful::run(&client, action, json).await?,
+        SuppressionAction::Possible(action) => possible::run(&client, action, json).await,
+        SuppressionAction::Doubtful(action) => doubtful::run(&client, action, json).await,
         SuppressionAction::Remove { recipient, country } => {
             let call = DeleteSuppression::call(&recipient).country(country);
             client.call(call).await?;
-            output::print_done(&format!("the opt-out of {recipient} is removed"), json)?;
+            output::print_done(&format!("the opt-out of {recipient} is removed"), json)
         }
     }
-    Ok(())
 }
 
 async fn add(
@@ -191,5 +190,5 @@ async fn add(
         opt_outs.push(reply.data);
     }
     let text = output::table(&opt_outs, COLUMNS);
-    Ok(output::print_either(&values.into(), &text, json)?)
+    output::print_either(&values.into(), &text, json)
 }

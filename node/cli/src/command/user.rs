@@ -191,7 +191,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
         UserAction::List => {
             let call = ListAllUsers::call().account_id(&target.account);
             let users = client.call(call).await?;
-            return Ok(output::print_table(&users, LIST_COLUMNS, target.json)?);
+            return output::print_table(&users, LIST_COLUMNS, target.json);
         }
         UserAction::Creations { user } => return creations::list(&client, &user, target).await,
         UserAction::Show { user } => {
@@ -208,7 +208,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
                     .map(|id| ("subject", shown(id))),
             );
             let text = output::aligned(&fields);
-            return Ok(output::print_either(&found.json, &text, target.json)?);
+            return output::print_either(&found.json, &text, target.json);
         }
         UserAction::Set {
             user,
@@ -240,8 +240,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
         UserAction::Remove { user } => {
             let call = DeleteUser::call(id_of(&client, &user).await?);
             output::warnings(&client.call(call).await?);
-            output::print_done(&format!("user {user} is removed"), target.json)?;
-            return Ok(());
+            return output::print_done(&format!("user {user} is removed"), target.json);
         }
     };
     output::warnings(&user);
@@ -250,11 +249,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
         value = output::merged(value, json!({ "password": password }));
         fields.push(("password", password));
     }
-    Ok(output::print_either(
-        &value,
-        &output::aligned(&fields),
-        target.json,
-    )?)
+    output::print_either(&value, &output::aligned(&fields), target.json)
 }
 
 /// Returns the id of the user with this email address. Any other text is taken as an id.

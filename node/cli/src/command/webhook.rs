@@ -138,24 +138,23 @@ pub async fn run(settings: &Settings, args: SharedArgs<WebhookAction>) -> Result
     let client = client?;
     let json = args.target.json;
     match args.action {
-        WebhookAction::Create(args) => create::run(&client, args, json).await?,
-        WebhookAction::List => output::print_table(&all(&client).await?, LIST_COLUMNS, json)?,
+        WebhookAction::Create(args) => create::run(&client, args, json).await,
+        WebhookAction::List => output::print_table(&all(&client).await?, LIST_COLUMNS, json),
         WebhookAction::Show { id } => {
             let webhook = client.call(GetWebhook::call(id)).await?;
-            output::print_record(&webhook, DETAIL_COLUMNS, json)?;
+            output::print_record(&webhook, DETAIL_COLUMNS, json)
         }
-        WebhookAction::Update(args) => update::run(&client, args, json).await?,
+        WebhookAction::Update(args) => update::run(&client, args, json).await,
         WebhookAction::Delete { id } => {
             client.call(DeleteWebhook::call(id)).await?;
-            output::print_done(&format!("webhook {id} is deleted"), json)?;
+            output::print_done(&format!("webhook {id} is deleted"), json)
         }
         WebhookAction::RotateSecret { id } => {
             let webhook = client.call(RotateWebhookSecret::call(id)).await?;
-            output::print_record(&webhook, SECRET, json)?;
+            output::print_record(&webhook, SECRET, json)
         }
-        WebhookAction::Test(args) => test::run(&client, args, json).await?,
-        WebhookAction::Resend(args) => resend::run(&client, args, json).await?,
-        WebhookAction::Deliveries(args) => deliveries::run(&client, args, json).await?,
+        WebhookAction::Test(args) => test::run(&client, args, json).await,
+        WebhookAction::Resend(args) => resend::run(&client, args, json).await,
+        WebhookAction::Deliveries(args) => deliveries::run(&client, args, json).await,
     }
-    Ok(())
 }

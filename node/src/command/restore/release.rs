@@ -139,7 +139,7 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
             text.push_str(BEFORE_RELEASE);
         }
     }
-    Ok(output::print_either(&result, &text, target.json)?)
+    output::print_either(&result, &text, target.json)
 }
 
 pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()> {
@@ -155,10 +155,10 @@ pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()
             .await
             .with_context(stopped)?;
     }
-    Ok(output::print_done(
+    output::print_done(
         &format!("confirmed {}", shown(&args.batches)),
         args.target.json,
-    )?)
+    )
 }
 
 /// Returns what a person is asked before the release repeats messages, or gives up some that were

@@ -101,7 +101,7 @@ pub(super) async fn show(client: &NodeClient, named: Option<&str>, json: bool) -
     let mut text = vec![output::aligned(&fields)];
     text.extend(price::tables(&settings.data));
     let both = output::merged(account.json, settings.json());
-    Ok(output::print_either(&both, &text.join("\n"), json)?)
+    output::print_either(&both, &text.join("\n"), json)
 }
 
 async fn find(client: &NodeClient, named: Option<&str>) -> Result<Entry<AccountDetail>> {

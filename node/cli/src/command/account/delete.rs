@@ -39,7 +39,7 @@ pub(super) async fn run(client: &NodeClient, args: DeleteArgs, json: bool) -> Re
         .call(DeleteManagedAccount::call(account.id, body))
         .await?;
     let done = format!("account {} is deleted", account.id);
-    Ok(output::print_done(&done, json)?)
+    output::print_done(&done, json)
 }
 
 fn ask_name(account: &AccountDetail) -> Result<String> {

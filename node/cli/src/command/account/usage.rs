@@ -29,7 +29,7 @@ pub(super) async fn run(client: &NodeClient, options: ReportOptions, json: bool)
         .to(options.to)
         .real_only(options.real_only);
     let usage = client.call(call).await?;
-    Ok(output::print_reply(&usage, json, describe)?)
+    output::print_reply(&usage, json, describe)
 }
 
 fn describe(usage: &Usage) -> String {

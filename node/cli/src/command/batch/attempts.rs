@@ -42,7 +42,7 @@ pub(super) async fn show(
         let latest = client.call(GetBatch::call(*latest)).await?.data;
         note = Some(merged_note(&latest));
     }
-    Ok(output::print(&screen::text_with_note(&batch.data, note))?)
+    output::print(&screen::text_with_note(&batch.data, note))
 }
 
 /// Prints a batch, or on a terminal its whole campaign. Returns what it has printed the figures of.

@@ -46,26 +46,26 @@ pub(super) async fn run(client: &NodeClient, search: Option<&str>, json: bool) -
         Some(text) => found(client, text, is_for_person).await?,
         None if json => {
             let batches = client.list(ListBatches::call(), LISTED).await?;
-            return Ok(output::print_json(&batches.json())?);
+            return output::print_json(&batches.json());
         }
         None if is_for_person => campaigns(client).await?,
         None => batches(client).await?,
     };
     if json {
         let batches = Vec::from_iter(rows.iter().map(|row| &row.batch));
-        return Ok(output::print_json(&serde_json::to_value(batches)?)?);
+        return output::print_json(&serde_json::to_value(batches)?);
     }
     let mut columns = COLUMNS.to_vec();
     if !is_for_person {
         columns.push(("phase", |row| shown(&row.batch.phase)));
-        return Ok(output::print(&output::table(&rows, &columns))?);
+        return output::print(&output::table(&rows, &columns));
     }
     // The column `messages` has the same sum, and `rows` means the whole list elsewhere.
     columns.retain(|(title, _)| !["sealed", "rows"].contains(title));
     if rows.iter().any(|row| !note(row).is_empty()) {
         columns.push(("note", note));
     }
-    Ok(output::print(&output::table(&rows, &columns))?)
+    output::print(&output::table(&rows, &columns))
 }
 
 async fn campaigns(client: &NodeClient) -> Result<Vec<Listed>> {

@@ -58,7 +58,7 @@ const LIST: &[Column<Preview>] = columns! { |preview|
 pub(super) async fn show(client: &NodeClient, args: &SendArgs, json: bool) -> Result<()> {
     let preview = of_command(client, args).await?;
     output::warnings(&preview);
-    Ok(output::print_reply(&preview, json, text)?)
+    output::print_reply(&preview, json, text)
 }
 
 pub(super) async fn of_command(client: &NodeClient, args: &SendArgs) -> Result<Reply<Preview>> {

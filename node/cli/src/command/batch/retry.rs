@@ -58,7 +58,7 @@ pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Res
     }
     let preview = client.call(PreviewBatchRetry::call(campaign, body)).await?;
     output::warnings(&preview);
-    Ok(output::print_record(&preview, PREVIEW, json)?)
+    output::print_record(&preview, PREVIEW, json)
 }
 
 /// Returns the newest attempt that has rows to retry. A row that has failed twice belongs to a retry.

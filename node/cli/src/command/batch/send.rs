@@ -240,7 +240,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         progress::read(client, id).await?
     };
     if args.no_follow || reply.data.batch.state == BatchState::Draft {
-        return Ok(output::print_reply(&reply, json, screen::text)?);
+        return output::print_reply(&reply, json, screen::text);
     }
     progress::follow(client, id, json).await
 }

@@ -125,7 +125,7 @@ pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> R
     eprintln!("campaign {id} replaces campaign {campaign}");
     output::warnings(&replaced);
     if change.is_empty() {
-        return Ok(output::print_reply(&replaced, json, screen::text)?);
+        return output::print_reply(&replaced, json, screen::text);
     }
     let changed = super::show(client, UpdateBatch::call(id, change), json).await;
     changed.with_context(|| format!("set the other options again: zajil campaign update {id}"))

@@ -23,7 +23,7 @@ pub(super) async fn run(
         ensure_new_node(&client.call(GetBatch::call(id)).await?.data.batch)?;
     }
     let started = start(client, id, max_people).await?;
-    Ok(output::print_reply(&started, json, screen::text)?)
+    output::print_reply(&started, json, screen::text)
 }
 
 /// Starts the batch of `zajil campaign send`. If it has too many people, seals it all the same, so

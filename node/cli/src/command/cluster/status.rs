@@ -28,7 +28,7 @@ const UPGRADE_UNKNOWN: &str = "this node cannot tell whether an upgrade is compl
 pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
     let cluster = client.call(GetClusterReport::call()).await?;
-    Ok(output::print_reply(&cluster, target.json, text)?)
+    output::print_reply(&cluster, target.json, text)
 }
 
 fn text(cluster: &ClusterReport) -> String {

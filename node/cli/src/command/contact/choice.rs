@@ -113,7 +113,7 @@ impl Choice {
             "matched": counts.matched, "values": values,
             "has_more_values": counts.has_more_values, "uncompared": counts.uncompared,
         });
-        Ok(output::print_either(&result, &text, json)?)
+        output::print_either(&result, &text, json)
     }
 
     pub(super) async fn count(&mut self, client: &NodeClient, by: Option<&str>) -> Result<Counts> {

@@ -32,7 +32,7 @@ impl DeletedColumn {
         } = run_steps(client, self.body().expected(expected)).await?;
         let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
         let result = json!({ "matched": matched, "changed": changed });
-        Ok(output::print_either(&result, &text, json)?)
+        output::print_either(&result, &text, json)
     }
 
     /// Counts the contacts that have the column, and fails unless a person agrees to the deletion.

@@ -116,7 +116,7 @@ pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) ->
     let group = match action {
         GroupAction::List => {
             let groups = client.call(ListContactGroups::call()).await?;
-            return Ok(output::print_table(&groups, COLUMNS, json)?);
+            return output::print_table(&groups, COLUMNS, json);
         }
         GroupAction::Add(members) => {
             let id = id_of(client, &members.group).await?;
@@ -147,8 +147,7 @@ pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) ->
             client
                 .call(DeleteContactGroup::call(id).clear(true))
                 .await?;
-            output::print_done("the group is deleted", json)?;
-            return Ok(());
+            return output::print_done("the group is deleted", json);
         }
         GroupAction::Create { name } => {
             let body = ContactGroupName::fields().name(name);
@@ -160,7 +159,7 @@ pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) ->
             client.call(NameContactGroup::call(id, body)).await?
         }
     };
-    Ok(output::print_record(&group, COLUMNS, json)?)
+    output::print_record(&group, COLUMNS, json)
 }
 
 /// Returns the id for the value of `--group`.

@@ -93,6 +93,6 @@ impl Matching {
         drop(progress);
         let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
         let result = json!({ "matched": matched, "changed": changed });
-        Ok(output::print_either(&result, &text, json)?)
+        output::print_either(&result, &text, json)
     }
 }

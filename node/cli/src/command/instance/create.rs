@@ -59,7 +59,7 @@ pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Re
     let created = client.call(CreateInstance::call(body)).await?;
     output::warnings(&created);
     if json {
-        return Ok(output::print_json(&created.json())?);
+        return output::print_json(&created.json());
     }
     // A healthy number connects within moments. Until then, its screen says that it cannot send.
     let mut number = created.data;
@@ -73,7 +73,7 @@ pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Re
         };
         number = reply.data;
     }
-    Ok(output::print(&screen::text(&number))?)
+    output::print(&screen::text(&number))
 }
 
 /// Returns the body of the request that creates the instance.

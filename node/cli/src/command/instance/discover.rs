@@ -51,7 +51,7 @@ pub(super) async fn run(client: &NodeClient, args: DiscoverArgs, json: bool) -> 
     let call = request(CLOUD, &options, secrets.as_ref());
     let found = client.call(call).await?;
     output::warnings(&found);
-    Ok(output::print_table(&found, COLUMNS, json)?)
+    output::print_table(&found, COLUMNS, json)
 }
 
 /// Whether a new number lacks an id that an access token can supply. Without a token, the search

@@ -79,13 +79,13 @@ pub(super) async fn run(client: &NodeClient, action: PhoneAction, json: bool) ->
             Some(id) => members(client, &instance, &id, json).await,
             None => {
                 let groups = client.call(ListGroups::call(instance)).await?;
-                Ok(output::print_table(&groups, GROUPS, json)?)
+                output::print_table(&groups, GROUPS, json)
             }
         },
         PhoneAction::CheckNumbers { instance, numbers } => {
             let body = NumbersToCheck::fields().phone_numbers(numbers);
             let numbers = client.call(CheckNumbers::call(instance, body)).await?;
-            Ok(output::print_table(&numbers, NUMBERS, json)?)
+            output::print_table(&numbers, NUMBERS, json)
         }
     }
 }
@@ -94,5 +94,5 @@ async fn members(client: &NodeClient, instance: &str, id: &str, json: bool) -> R
     let group = client.call(GetGroup::call(instance, id)).await?;
     let text = output::table(&group.data.participants, MEMBERS);
     let members = output::items(&group, "participants");
-    Ok(output::print_either(&members.into(), &text, json)?)
+    output::print_either(&members.into(), &text, json)
 }

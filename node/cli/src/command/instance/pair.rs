@@ -70,12 +70,10 @@ pub(super) async fn run(
         output::warning(&format!("{} {}", wait.message, shown(&wait.remedy)));
     }
     if json {
-        return Ok(print_json_line(&reply)?);
+        return print_json_line(&reply);
     }
     let number = shown(&pairing.phone_number);
-    Ok(output::print(&format!(
-        "{instance} is linked to {number}\n"
-    ))?)
+    output::print(&format!("{instance} is linked to {number}\n"))
 }
 
 #[derive(Default)]
@@ -99,14 +97,14 @@ impl Screen {
         }
         self.shown.clone_from(&drawn);
         if json {
-            return Ok(print_json_line(pairing)?);
+            return print_json_line(pairing);
         }
         if self.lines == 0 {
             output::print(&format!("{STEPS}\n"))?;
         }
         self.clear()?;
         self.lines = drawn.lines().count();
-        Ok(output::print(&drawn)?)
+        output::print(&drawn)
     }
 
     fn clear(&self) -> io::Result<()> {
@@ -119,7 +117,7 @@ impl Screen {
     }
 }
 
-fn print_json_line(pairing: &Reply<PairingShown>) -> io::Result<()> {
+fn print_json_line(pairing: &Reply<PairingShown>) -> Result<()> {
     output::print(&output::safe_json(&format!("{}\n", pairing.json())))
 }
 

@@ -96,7 +96,7 @@ pub(super) async fn run(client: &NodeClient, args: ListArgs, json: bool) -> Resu
         .map(|message| (message.data, message.json))
         .unzip();
     let text = output::table(&rows, COLUMNS);
-    Ok(output::print_either(&values.into(), &text, json)?)
+    output::print_either(&values.into(), &text, json)
 }
 
 /// The API filters by whole days, so it also returns the older messages of the first day.

@@ -57,5 +57,5 @@ pub(super) async fn run(client: &NodeClient, args: RepliesArgs, json: bool) -> R
         .map(|reply| (reply.data, reply.json))
         .unzip();
     let text = output::table(&rows, COLUMNS);
-    Ok(output::print_either(&values.into(), &text, json)?)
+    output::print_either(&values.into(), &text, json)
 }

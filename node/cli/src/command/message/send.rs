@@ -132,5 +132,5 @@ async fn send<R: JsonRoute<Data: Into<SentShort>>>(
     let sent = sent.map_err(|error| explain_instances(error, "instance"))?;
     output::warnings(&sent);
     let (value, text) = (sent.json(), output::record(&sent.data.into(), SENT));
-    Ok(output::print_either(&value, &text, json)?)
+    output::print_either(&value, &text, json)
 }

@@ -29,22 +29,18 @@ pub(super) async fn show(client: &NodeClient, id: u64, json: bool) -> Result<()>
     let status = client.call(GetMessageStatus::call(id)).await?;
     // An API key that may only send messages cannot read the details.
     let Ok(detail) = client.call(GetMessage::call(id)).await else {
-        return Ok(output::print_reply(&status, json, |status| {
-            text(status, None)
-        })?);
+        return output::print_reply(&status, json, |status| text(status, None));
     };
     let all = detail.json();
     let details = DETAILS.into_iter().map(|key| (key, all[key].clone()));
     let both = output::merged(status.json(), details.collect());
     let text = text(&status.data, Some(&detail.data));
-    Ok(output::print_either(&both, &text, json)?)
+    output::print_either(&both, &text, json)
 }
 
 pub(super) async fn cancel(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     let status = client.call(CancelMessage::call(id)).await?;
-    Ok(output::print_reply(&status, json, |status| {
-        text(status, None)
-    })?)
+    output::print_reply(&status, json, |status| text(status, None))
 }
 
 fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {

@@ -36,7 +36,7 @@ pub(super) async fn run(client: &NodeClient, action: DoubtfulAction, json: bool)
     match action {
         DoubtfulAction::Doubtful { limit } => {
             let entries = client.list(ListDoubtfulOptOuts::call(), limit as usize);
-            Ok(output::print_table(&entries.await?, COLUMNS, json)?)
+            output::print_table(&entries.await?, COLUMNS, json)
         }
         DoubtfulAction::Lift(person) => {
             let body = LiftedOptOut::fields()
@@ -49,7 +49,7 @@ pub(super) async fn run(client: &NodeClient, action: DoubtfulAction, json: bool)
             }
             let recipient = shown(&reply.data.phone_number);
             let text = format!("the ambiguous opt-out of {recipient} is lifted\n");
-            Ok(output::print_either(&reply.json(), &text, json)?)
+            output::print_either(&reply.json(), &text, json)
         }
     }
 }

@@ -59,7 +59,7 @@ pub(super) async fn run(client: &NodeClient, action: PossibleAction, json: bool)
     let (reply, done) = match action {
         PossibleAction::Possible { limit } => {
             let entries = client.list(ListPossibleOptOuts::call(), limit as usize);
-            return Ok(output::print_table(&entries.await?, COLUMNS, json)?);
+            return output::print_table(&entries.await?, COLUMNS, json);
         }
         PossibleAction::Confirm { person, scope } => {
             let body = ConfirmedOptOut::fields()
@@ -87,5 +87,5 @@ pub(super) async fn run(client: &NodeClient, action: PossibleAction, json: bool)
         output::warning(&format!("{missing} may not know the decision yet"));
     }
     let text = format!("the possible opt-out of {recipient} is {done}\n");
-    Ok(output::print_either(&reply.json(), &text, json)?)
+    output::print_either(&reply.json(), &text, json)
 }

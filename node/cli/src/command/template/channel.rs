@@ -125,15 +125,12 @@ pub(super) async fn delete(client: &NodeClient, mut named: Named, json: bool) ->
     }
     named.find_number(client).await?;
     output::warnings(&post(client, DeleteChannelTemplate::call(named.body())).await?);
-    Ok(output::print_done(
-        &format!("deleted {}", named.name),
-        json,
-    )?)
+    output::print_done(&format!("deleted {}", named.name), json)
 }
 
 pub(super) fn print(template: &Reply<ListedChannelTemplate>, json: bool) -> Result<()> {
     output::warnings(template);
-    Ok(output::print_reply(template, json, text)?)
+    output::print_reply(template, json, text)
 }
 
 impl Named {
@@ -222,7 +219,7 @@ pub(super) async fn show(client: &NodeClient, named: &Named, json: bool) -> Resu
     if let Some(warning) = template.warning() {
         output::warning(&warning.to_string());
     }
-    Ok(output::print_either(&value, &text(&template), json)?)
+    output::print_either(&value, &text(&template), json)
 }
 
 /// Returns a template as WhatsApp has it now, also as the node has sent it.

@@ -71,7 +71,7 @@ pub(super) async fn sync(client: &NodeClient, instance: Option<String>, json: bo
     let call = |name: &str| SyncChannelTemplates::call(SyncTemplates::fields().instance(name));
     if let Some(name) = instance {
         let templates = post(client, call(&name)).await?;
-        return Ok(output::print_table(&templates, LIST_COLUMNS, json)?);
+        return output::print_table(&templates, LIST_COLUMNS, json);
     }
     let mut is_complete = true;
     for number in client.call(ListInstances::call()).await?.data {
@@ -99,5 +99,5 @@ async fn stored(client: &NodeClient, instance: Option<String>, json: bool) -> Re
     if !json && templates.data.is_empty() {
         eprintln!("To fetch them from Meta: zajil template sync");
     }
-    Ok(output::print_table(&templates, LIST_COLUMNS, json)?)
+    output::print_table(&templates, LIST_COLUMNS, json)
 }

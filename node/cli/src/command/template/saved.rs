@@ -22,7 +22,7 @@ const DETAIL_COLUMNS: &[Column<Template>] = columns! { |template|
 
 pub(super) async fn list(client: &NodeClient, limit: u32, json: bool) -> Result<()> {
     let texts = client.list(ListTemplates::call(), limit as usize).await?;
-    Ok(output::print_table(&texts, LIST_COLUMNS, json)?)
+    output::print_table(&texts, LIST_COLUMNS, json)
 }
 
 pub(super) async fn find(client: &NodeClient, name: &str) -> Result<Option<u64>> {
@@ -35,7 +35,7 @@ pub(super) async fn find(client: &NodeClient, name: &str) -> Result<Option<u64>>
 
 pub(super) async fn show(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     let text = client.call(GetTemplate::call(id)).await?;
-    Ok(output::print_record(&text, DETAIL_COLUMNS, json)?)
+    output::print_record(&text, DETAIL_COLUMNS, json)
 }
 
 pub(super) async fn create(
@@ -48,5 +48,5 @@ pub(super) async fn create(
         .name(name)
         .content(input::text(content)?);
     let text = client.call(CreateTemplate::call(body)).await?;
-    Ok(output::print_record(&text, DETAIL_COLUMNS, json)?)
+    output::print_record(&text, DETAIL_COLUMNS, json)
 }

@@ -73,7 +73,7 @@ pub(in crate::command) fn describe(buttons: Option<&[StopButton]>) -> String {
 pub(super) async fn run(client: &NodeClient, action: StopButtonAction, json: bool) -> Result<()> {
     match action {
         StopButtonAction::List => {
-            output::print_table(&client.call(ListStopButtons::call()).await?, COLUMNS, json)?;
+            output::print_table(&client.call(ListStopButtons::call()).await?, COLUMNS, json)
         }
         StopButtonAction::Add {
             name,
@@ -88,13 +88,12 @@ pub(super) async fn run(client: &NodeClient, action: StopButtonAction, json: boo
                 .given(scope, |body, scope| body.scope(scope));
             let button = client.call(DeclareStopButton::call(body)).await?;
             output::warnings(&button);
-            output::print_record(&button, COLUMNS, json)?;
+            output::print_record(&button, COLUMNS, json)
         }
         StopButtonAction::Remove { name, label } => {
             let body = NamedStopButton::fields().name(name).label(label);
             client.call(RemoveStopButton::call(body)).await?;
-            output::print_done("the declaration is removed", json)?;
+            output::print_done("the declaration is removed", json)
         }
     }
-    Ok(())
 }

@@ -38,5 +38,5 @@ pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Re
         .call(CreateWebhook::call(body))
         .await
         .map_err(explain)?;
-    Ok(output::print_record(&webhook, DETAIL_COLUMNS, json)?)
+    output::print_record(&webhook, DETAIL_COLUMNS, json)
 }

@@ -39,5 +39,5 @@ pub struct DeliveriesArgs {
 pub(super) async fn run(client: &NodeClient, args: DeliveriesArgs, json: bool) -> Result<()> {
     let call = ListWebhookDeliveries::call(args.id).before(args.before);
     let deliveries = client.list(call, args.limit as usize).await?;
-    Ok(output::print_table(&deliveries, COLUMNS, json)?)
+    output::print_table(&deliveries, COLUMNS, json)
 }

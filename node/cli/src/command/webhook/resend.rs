@@ -46,5 +46,5 @@ pub(super) async fn run(client: &NodeClient, args: ResendArgs, json: bool) -> Re
     let done = client
         .call(ResendWebhookEvents::call(args.id, body))
         .await?;
-    Ok(output::print_done(&shown(&done.message), json)?)
+    output::print_done(&shown(&done.message), json)
 }

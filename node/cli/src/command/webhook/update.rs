@@ -46,5 +46,5 @@ pub(super) async fn run(client: &NodeClient, args: UpdateArgs, json: bool) -> Re
         .call(UpdateWebhook::call(args.id, body))
         .await
         .map_err(explain)?;
-    Ok(output::print_record(&webhook, DETAIL_COLUMNS, json)?)
+    output::print_record(&webhook, DETAIL_COLUMNS, json)
 }

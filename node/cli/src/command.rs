@@ -4,6 +4,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
+use clap::builder::RangedI64ValueParser;
 use clap::{Args, Subcommand};
 use tokio::runtime::Builder;
 use zajil_contract::stats::Counts;
@@ -95,6 +96,11 @@ pub fn examples(commands: &[&str]) -> String {
 /// Returns the number of messages whose status is not final.
 fn unsettled(counts: &Counts) -> u64 {
     counts.of(&Status::Scheduled) + counts.of(&Status::Pending) + counts.of(&Status::Processing)
+}
+
+/// Parses `--limit`.
+fn at_least_one() -> RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(1..)
 }
 
 fn id(text: &str) -> Result<u64, String> {

@@ -23,7 +23,7 @@ const KEY_VARIABLE: &str = "ZAJIL_API_KEY";
 #[command(next_help_heading = "Node")]
 pub struct NodeOptions {
     /// URL of the node's API [default: the URL of the node that is using the data folder].
-    #[arg(long, global = true, value_name = "URL", env = "ZAJIL_URL")]
+    #[arg(long, global = true, env = "ZAJIL_URL")]
     pub url: Option<String>,
     /// URL of the node's operations API [default: the URL of the node that is using the data
     /// folder].
@@ -43,7 +43,7 @@ pub struct NodeOptions {
     )]
     pub token: Option<String>,
     /// Name or id of the account to use. Required if the node has several accounts.
-    #[arg(long, global = true, value_name = "ACCOUNT", env = "ZAJIL_ACCOUNT")]
+    #[arg(long, global = true, env = "ZAJIL_ACCOUNT")]
     pub account: Option<String>,
     /// Print the result as JSON. Errors are printed as JSON to standard error.
     #[arg(long, global = true)]

@@ -59,7 +59,7 @@ pub enum AccountAction {
     #[command(after_help = examples(&["zajil account create bakery --country SA"]))]
     Create {
         /// Name of the account.
-        #[arg(value_name = "NAME", required_unless_present = "name_option")]
+        #[arg(required_unless_present = "name_option")]
         name: Option<String>,
         /// Released scripts pass the name as `--name`, so that option still works.
         #[arg(long = "name", hide = true, conflicts_with = "name")]

@@ -9,6 +9,7 @@ use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 use zajil_tasks::boxed;
 
+use super::at_least_one;
 use crate::client::{Client, NodeOptions};
 use crate::command::{connect, duration};
 use crate::output::{self, Column, columns, shown_time};
@@ -49,7 +50,7 @@ pub struct AuditArgs {
     #[arg(long, value_name = "DAY|TIME")]
     pub to: Option<String>,
     /// Maximum number of entries.
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 50, value_parser = at_least_one())]
     pub limit: u32,
     /// Node to connect to.
     #[command(flatten)]

@@ -70,7 +70,6 @@ pub enum BatchAction {
     ]))]
     Show {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
         /// Keep showing the progress until the campaign ends. If Zajil pauses the campaign
         /// automatically, the exit code is 1.
@@ -101,7 +100,6 @@ pub enum BatchAction {
     #[command(after_help = examples(&["zajil campaign start guests"]))]
     Start {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
         /// Refuse to start if the campaign has more recipients than this [default: the limit that
         /// is set on the campaign].
@@ -122,14 +120,12 @@ pub enum BatchAction {
     #[command(after_help = examples(&["zajil campaign pause guests"]))]
     Pause {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
     /// Resume a paused campaign.
     #[command(after_help = examples(&["zajil campaign resume guests"]))]
     Resume {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
     /// Continue a campaign with the new text of its edited template.
@@ -138,7 +134,6 @@ pub enum BatchAction {
     #[command(after_help = examples(&["zajil campaign accept-template guests 3f9a01c2"]))]
     AcceptTemplate {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
         /// Version of the new text. `zajil campaign show` prints it with both texts.
         version: String,
@@ -151,14 +146,12 @@ pub enum BatchAction {
     #[command(after_help = examples(&["zajil campaign renew guests"]))]
     Renew {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
     /// Cancel all waiting messages of a campaign, or its planned retry.
     #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
     /// Write a CSV report with the result for each recipient of a campaign.
@@ -168,7 +161,6 @@ pub enum BatchAction {
     ]))]
     Report {
         /// Name or id of the campaign.
-        #[arg(value_name = "CAMPAIGN")]
         campaign: String,
         /// File to create, or `-` for standard output [default: -].
         file: Option<PathBuf>,

@@ -18,7 +18,7 @@ use self::column_deletion::DeletedColumn;
 use self::matching::Matching;
 use super::filter::FilterArgs;
 use super::list_file::import::ImportFile;
-use super::{SharedArgs, connect_with_key, examples, lookup};
+use super::{SharedArgs, at_least_one, connect_with_key, examples, lookup};
 use crate::client::Client;
 use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
@@ -57,7 +57,7 @@ pub enum ContactAction {
         #[command(flatten)]
         choice: Choice,
         /// Maximum number of contacts.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
     },
     /// Count contacts, in total or by the values of a column.

@@ -43,7 +43,7 @@ pub enum KeyAction {
     ]))]
     Create {
         /// Name of the API key, such as the name of the program that will use it.
-        #[arg(value_name = "NAME", required_unless_present = "name_option")]
+        #[arg(required_unless_present = "name_option")]
         name: Option<String>,
         /// Released scripts pass the name as `--name`, so that option still works.
         #[arg(long = "name", hide = true, conflicts_with = "name")]

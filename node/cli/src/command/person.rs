@@ -16,7 +16,7 @@ use zajil_contract::time::ApiTime;
 use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
-use super::{SharedArgs, connect_with_key, examples};
+use super::{SharedArgs, at_least_one, connect_with_key, examples};
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, columns, shown, shown_time};
@@ -63,7 +63,7 @@ pub enum PersonAction {
         #[command(flatten)]
         person: Person,
         /// Maximum number of messages.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
     },
     /// Export all data that the account has about a person, as JSON.

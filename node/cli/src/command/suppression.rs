@@ -15,7 +15,7 @@ use super::download::{Readers, download};
 use super::filter::FilterArgs;
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
-use super::{SharedArgs, connect_with_key, examples};
+use super::{SharedArgs, at_least_one, connect_with_key, examples};
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, columns, shown, shown_time};
@@ -48,7 +48,7 @@ pub enum SuppressionAction {
         #[arg(long)]
         source: Option<String>,
         /// Maximum number of recipients.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
     },
     /// Opt people out, so that Zajil stops sending to them.

@@ -51,7 +51,7 @@ pub enum UserAction {
     #[command(after_help = examples(&["zajil user create sara@example.com --role sender"]))]
     Create {
         /// Email address to sign in with.
-        #[arg(value_name = "EMAIL", required_unless_present = "email_option")]
+        #[arg(required_unless_present = "email_option")]
         email: Option<String>,
         /// Released scripts pass the email address as `--email`, so that option still works.
         #[arg(long = "email", hide = true, conflicts_with = "email")]
@@ -125,7 +125,7 @@ pub enum UserAction {
         user: String,
         /// The person's id at the provider, which is the claim `sub`. The node logs it when it
         /// refuses a sign-in.
-        #[arg(long, value_name = "SUBJECT", value_parser = NonEmptyStringValueParser::new())]
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         subject: String,
     },
     /// Unlink a user from the sign-in provider, so that their verified email address links them

@@ -19,7 +19,7 @@ const MAX_DAYS: i64 = 36_500;
 pub struct InitArgs {
     /// Folder to create. With --add or --secrets-key, give the folder that you created for the
     /// cluster earlier.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long)]
     pub dir: PathBuf,
     /// Number of nodes. They are numbered from 1.
     #[arg(long, value_name = "N", required_unless_present_any = ["add", "secrets_key", "shared"],
@@ -40,7 +40,7 @@ pub struct InitArgs {
     pub secrets_key: bool,
     /// Name of the cluster, made of lowercase letters (a-z), digits and hyphens [default: `zajil-`
     /// followed by a random number].
-    #[arg(long, value_name = "NAME")]
+    #[arg(long)]
     pub name: Option<ClusterId>,
     /// Validity of the certificates in days.
     #[arg(long, value_name = "D", default_value_t = DAYS,

@@ -19,7 +19,6 @@ const PREVIEW: &[Column<RetryPreview>] = columns! { |retry|
 #[derive(Args, Debug)]
 pub struct RetryArgs {
     /// Name or id of the campaign.
-    #[arg(value_name = "CAMPAIGN")]
     pub campaign: String,
     /// Retry only messages that failed with this reason or error code. `expired`, `cancelled` and
     /// `unknown` select the messages with that status. With `unknown`, people may get the message

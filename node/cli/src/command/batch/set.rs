@@ -27,7 +27,6 @@ use crate::{input, output};
 #[command(group(ArgGroup::new("text").args(["content", "template", "channel_template"])))]
 pub struct SetArgs {
     /// Name or id of the campaign.
-    #[arg(value_name = "CAMPAIGN")]
     pub campaign: String,
     /// New name.
     #[arg(long)]

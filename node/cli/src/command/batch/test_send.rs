@@ -17,7 +17,6 @@ const COLUMNS: &[Column<TestMessage>] = columns! { |test|
 #[derive(Args, Debug)]
 pub struct TestArgs {
     /// Name or id of the campaign.
-    #[arg(value_name = "CAMPAIGN")]
     pub campaign: String,
     /// Up to five phone numbers.
     #[arg(required = true, value_name = "PHONE")]

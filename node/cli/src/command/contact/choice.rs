@@ -32,7 +32,7 @@ pub struct Choice {
     #[arg(long, value_name = "TEXT")]
     pub search: Option<String>,
     /// Only contacts of this group.
-    #[arg(long, value_name = "GROUP", allow_negative_numbers = true)]
+    #[arg(long, allow_negative_numbers = true)]
     pub group: Option<String>,
     /// Conditions on the columns.
     #[command(flatten)]

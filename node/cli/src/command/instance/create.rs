@@ -30,7 +30,7 @@ pub struct CreateArgs {
     pub transport: String,
     /// Which of the Cloud API numbers that the access token reaches to connect, such as
     /// +966501234567. Zajil finds its ids.
-    #[arg(long, value_name = "PHONE")]
+    #[arg(long)]
     pub phone: Option<Phone>,
     /// Option of the connection, such as phone_number_id=123. Can be repeated.
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = pair)]

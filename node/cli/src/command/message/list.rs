@@ -9,7 +9,7 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_node_host::clock::SystemClock;
 
 use crate::client::{Client, NodeClient, entries};
-use crate::command::{duration, explain_instances, lookup, utc_day};
+use crate::command::{at_least_one, duration, explain_instances, lookup, utc_day};
 use crate::output::{self, Column, columns, shown_time};
 
 const COLUMNS: &[Column<MessageSummary>] = columns! { |message|
@@ -56,7 +56,7 @@ pub struct ListArgs {
     #[arg(long, value_name = "DAY")]
     pub to: Option<String>,
     /// Maximum number of messages.
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 20, value_parser = at_least_one())]
     pub limit: u32,
 }
 

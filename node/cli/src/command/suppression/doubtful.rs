@@ -8,6 +8,7 @@ use zajil_contract::opt_outs::{
 
 use super::possible::Person;
 use crate::client::{Client, NodeClient};
+use crate::command::at_least_one;
 use crate::output::{self, Column, columns, shown, shown_time};
 
 const COLUMNS: &[Column<DoubtfulOptOut>] = columns! { |entry|
@@ -24,7 +25,7 @@ pub enum DoubtfulAction {
     #[command(alias = "ambiguous")]
     Doubtful {
         /// Maximum number of people.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
     },
     /// Remove an opt-out that an ambiguous reply such as "Cancel" caused by mistake. If the person

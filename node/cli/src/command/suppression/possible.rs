@@ -9,7 +9,7 @@ use zajil_contract::opt_outs::{
 use zajil_contract::words::OptOutScope;
 
 use crate::client::{Client, NodeClient};
-use crate::command::examples;
+use crate::command::{at_least_one, examples};
 use crate::output::{self, Column, columns, shown, shown_time};
 
 const COLUMNS: &[Column<PossibleOptOut>] = columns! { |entry|
@@ -27,7 +27,7 @@ pub enum PossibleAction {
     #[command(after_help = examples(&["zajil opt-out possible"]))]
     Possible {
         /// Maximum number of rows. A person with both a phone number and a user id has two rows.
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
     },
     /// Confirm that a reply was a request to stop. After that, only the person can undo the

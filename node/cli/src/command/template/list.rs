@@ -11,6 +11,7 @@ use zajil_contract::words::ErrorCode;
 use super::channel::{LIST_COLUMNS, post};
 use super::saved;
 use crate::client::{Client, NodeClient};
+use crate::command::at_least_one;
 use crate::output;
 
 #[derive(Args, Debug)]
@@ -25,7 +26,7 @@ pub struct ListArgs {
     #[arg(long, conflicts_with_all = ["instance", "meta", "sync"])]
     saved: bool,
     /// Maximum number of saved texts.
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 50, value_parser = at_least_one())]
     limit: u32,
     /// The same as `zajil template sync`.
     #[arg(long, hide = true)]

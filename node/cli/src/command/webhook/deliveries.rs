@@ -6,7 +6,7 @@ use zajil_contract::webhooks::{ListWebhookDeliveries, ShownDelivery};
 
 use super::screen;
 use crate::client::{Client, NodeClient};
-use crate::command::id;
+use crate::command::{at_least_one, id};
 use crate::output::{self, Column, columns, shown_time};
 
 /// Columns of the table. `attempts` starts with the newest attempt. The times come last, so that a
@@ -28,7 +28,7 @@ pub struct DeliveriesArgs {
     #[arg(value_parser = id)]
     pub id: u64,
     /// Maximum number of events.
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = 20, value_parser = at_least_one())]
     pub limit: u32,
     /// Show only the delivery attempts that were made before this time, such as
     /// 2027-03-12T09:00:00+03:00.

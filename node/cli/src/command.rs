@@ -66,6 +66,19 @@ pub struct SharedArgs<A: Subcommand> {
     pub action: A,
 }
 
+/// Sets each field of a request body whose value is `Some`, as in `given!(body, rate = &args.rate)`.
+/// The other fields stay absent, because `null` would clear them.
+macro_rules! given {
+    ($body:expr, $($field:ident = $value:expr),+ $(,)?) => {{
+        let mut body = $body;
+        $(if let Some(value) = $value {
+            body = body.$field(value);
+        })+
+        body
+    }};
+}
+use given;
+
 /// Runs a command that calls a node. One thread is enough.
 pub fn run_client(work: impl Future<Output = Result<()>>) -> Result<ExitCode> {
     Builder::new_current_thread()

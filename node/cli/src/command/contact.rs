@@ -18,7 +18,7 @@ use self::column_deletion::DeletedColumn;
 use self::matching::Matching;
 use super::filter::FilterArgs;
 use super::list_file::import::ImportFile;
-use super::{SharedArgs, at_least_one, connect_with_key, examples, lookup};
+use super::{SharedArgs, at_least_one, connect_with_key, examples, given, lookup};
 use crate::client::Client;
 use crate::output::{self, Column, columns, shown, shown_time};
 use crate::settings::Settings;
@@ -205,13 +205,15 @@ pub struct Fields {
 impl Fields {
     /// Returns only the given fields, because `null` would clear a field.
     fn change(self, number: Option<String>, group: Option<i64>) -> route::Fields<ContactChange> {
-        ContactChange::fields()
-            .given(number, |body, number| body.phone_number(number))
-            .given(self.name, |body, name| body.name(name))
-            .given(self.label, |body, label| body.label(label))
-            .given(group, |body, id| body.group_id(id))
-            .given(self.country, |body, country| body.country(country))
-            .given(columns(self.columns), |body, columns| body.columns(columns))
+        given!(
+            ContactChange::fields(),
+            phone_number = number,
+            name = self.name,
+            label = self.label,
+            group_id = group,
+            country = self.country,
+            columns = columns(self.columns)
+        )
     }
 }
 

@@ -14,7 +14,7 @@ use crate::client::{Client, Entry, NodeClient, entries};
 use crate::command::batch::hours;
 use crate::command::batch::rules::{NONE, RuleOptions};
 use crate::command::price::{self, PriceChanges};
-use crate::command::rate;
+use crate::command::{given, rate};
 use crate::output::{self, Column, columns};
 
 const RULES: &[Column<AccountSettings>] = columns! { |account|
@@ -77,18 +77,15 @@ impl CampaignOptions {
     }
 
     fn rule_changes(&self) -> Fields<AccountSettingsChange> {
-        AccountSettingsChange::fields()
-            .given(self.marketing_cap, |body, cap| body.marketing_cap(cap))
-            .given(self.rules.sending_hours(), |body, hours| {
-                body.sending_hours(hours)
-            })
-            .given(self.list_language.as_ref(), |body, language| {
+        given!(
+            AccountSettingsChange::fields().given(self.list_language.as_ref(), |body, language| {
                 body.list_language(json!((language != NONE).then_some(language)))
-            })
-            .given(self.rules.rate.as_ref(), |body, rate| body.rate(rate))
-            .given(self.rules.auto_pause.as_ref(), |body, rules| {
-                body.auto_pause(rules)
-            })
+            }),
+            marketing_cap = self.marketing_cap,
+            sending_hours = self.rules.sending_hours(),
+            rate = &self.rules.rate,
+            auto_pause = &self.rules.auto_pause
+        )
     }
 }
 

@@ -27,7 +27,7 @@ use crate::command::instance::pair;
 use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::template::choice::TemplateChoice;
-use crate::command::{duration, explain_instances, lookup};
+use crate::command::{duration, explain_instances, given, lookup};
 use crate::exit::{Failure, UsageError};
 use crate::{input, output};
 
@@ -363,7 +363,7 @@ pub(super) fn request(
         Duplicates::Skip
     };
     let (rules, times) = (&args.rules, &args.times);
-    NewBatch::fields()
+    let body = NewBatch::fields()
         .channel_template(template)
         .name(args.name.clone().unwrap_or_else(file_name))
         .instances(&args.instance)
@@ -376,33 +376,22 @@ pub(super) fn request(
         .account_rules(args.no_account_rules.then_some(false))
         .recipient_column(&args.column)
         .duplicates(duplicates)
-        .given(args.skip_identical.then_some(true), |body, skip| {
-            body.skip_identical(skip)
-        })
-        .given(args.purpose.as_ref(), |body, purpose| body.purpose(purpose))
-        .only((!args.filter.only.is_empty()).then_some(&args.filter.only))
-        .given(args.filter.date_order.as_ref(), |body, order| {
-            body.date_order(order)
-        })
-        .given(excluded, |body, people| body.exclude(people))
-        .given(args.audience.max_people.as_ref(), |body, max| {
-            body.max_people(max)
-        })
-        .given(args.audience.audience_mode.as_ref(), |body, mode| {
-            body.audience_mode(mode)
-        })
-        .given(args.retry_declined.then_some(true), |body, retries| {
-            body.retry_declined(retries)
-        })
-        .given(rules.sending_hours(), |body, hours| {
-            body.sending_hours(hours)
-        })
-        .given(rules.rate.as_ref(), |body, rate| body.rate(rate))
-        .given(rules.auto_pause.as_ref(), |body, rules| {
-            body.auto_pause(rules)
-        })
-        .given(times.start_at.as_ref(), |body, time| body.start_at(time))
-        .given(times.end_at.as_ref(), |body, time| body.end_at(time))
+        .only((!args.filter.only.is_empty()).then_some(&args.filter.only));
+    given!(
+        body,
+        skip_identical = args.skip_identical.then_some(true),
+        purpose = &args.purpose,
+        date_order = &args.filter.date_order,
+        exclude = excluded,
+        max_people = &args.audience.max_people,
+        audience_mode = &args.audience.audience_mode,
+        retry_declined = args.retry_declined.then_some(true),
+        sending_hours = rules.sending_hours(),
+        rate = &rules.rate,
+        auto_pause = &rules.auto_pause,
+        start_at = &times.start_at,
+        end_at = &times.end_at
+    )
 }
 
 fn starts_unasked(args: &SendArgs, json: bool) -> bool {

@@ -16,9 +16,9 @@ use super::translations::TranslationOptions;
 use crate::client::{Client, NodeClient};
 use crate::command::filter::FilterArgs;
 use crate::command::instance::pair;
-use crate::command::lookup;
 use crate::command::media::choice::Choice;
 use crate::command::template::choice::TemplateChoice;
+use crate::command::{given, lookup};
 use crate::exit::UsageError;
 use crate::{input, output};
 
@@ -133,24 +133,18 @@ pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> R
 fn change(args: &SetArgs) -> Fields<BatchChange> {
     let (rules, times, audience) = (&args.rules, &args.times, &args.audience);
     let retries = (args.retry_declined || args.no_retry_declined).then_some(args.retry_declined);
-    BatchChange::fields()
-        .given(retries, |body, retries| body.retry_declined(retries))
-        .given(rules.sending_hours(), |body, hours| {
-            body.sending_hours(hours)
-        })
-        .given(rules.rate.as_ref(), |body, rate| body.rate(rate))
-        .given(rules.auto_pause.as_ref(), |body, rules| {
-            body.auto_pause(rules)
-        })
-        .given(times.start_at.as_ref(), |body, time| body.start_at(time))
-        .given(times.end_at.as_ref(), |body, time| body.end_at(time))
-        .given(audience.max_people.as_ref(), |body, max| {
-            body.max_people(max)
-        })
-        .given(audience.audience_mode.as_ref(), |body, mode| {
-            body.audience_mode(mode)
-        })
-        .given(args.name.as_ref(), |body, name| body.name(name))
+    given!(
+        BatchChange::fields(),
+        retry_declined = retries,
+        sending_hours = rules.sending_hours(),
+        rate = &rules.rate,
+        auto_pause = &rules.auto_pause,
+        start_at = &times.start_at,
+        end_at = &times.end_at,
+        max_people = &audience.max_people,
+        audience_mode = &audience.audience_mode,
+        name = &args.name
+    )
 }
 
 async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<BatchReplacement>> {

@@ -8,6 +8,7 @@ use zajil_contract::channel_templates::{BatchTemplate, TranslationValues};
 use zajil_contract::route::Fields;
 
 use crate::client::NodeClient;
+use crate::command::given;
 use crate::command::instance::pair;
 use crate::command::media::choice::Choice;
 
@@ -73,11 +74,11 @@ impl TranslationOptions {
                 .media(files.by_language.get(language).map(Choice::fields))
         }));
         let translations = Some(translations).filter(|all| !all.is_empty());
-        template
-            .given(translations, |body, all| body.translations(all))
-            .given(self.use_samples.then_some(true), |body, uses| {
-                body.use_samples(uses)
-            })
+        given!(
+            template,
+            translations = translations,
+            use_samples = self.use_samples.then_some(true)
+        )
     }
 }
 

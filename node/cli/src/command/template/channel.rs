@@ -20,7 +20,7 @@ use super::content::{ContentArgs, Removals};
 use super::special::SpecialArgs;
 use super::stop_buttons;
 use crate::client::{Client, NodeClient, entries};
-use crate::command::explain_instances;
+use crate::command::{explain_instances, given};
 use crate::exit::{NotFound, UsageError};
 use crate::output::{self, Column, columns, shown};
 
@@ -69,16 +69,19 @@ pub struct TemplateArgs {
 
 /// Returns the fields of a request for a [`TemplateArgs`]. A new template and an edit have the same.
 macro_rules! drafted {
+    ($request:ident, $draft:ident) => {
+        given!(
+            $request::fields()
+                .instance($draft.named.instance)
+                .name($draft.named.name)
+                .language($draft.named.language),
+            message_send_ttl_seconds = $draft.delivery_ttl,
+            optimization_spec = $draft.max_price,
+        )
+    };
     ($request:ident, $draft:ident, $content:ident) => {
-        $request::fields()
-            .instance($draft.named.instance)
-            .name($draft.named.name)
-            .language($draft.named.language)
+        drafted!($request, $draft)
             .category($draft.category)
-            .given($draft.delivery_ttl, |body, ttl| {
-                body.message_send_ttl_seconds(ttl)
-            })
-            .given($draft.max_price, |body, spec| body.optimization_spec(spec))
             .examples($content.examples)
             .components($content.parts)
             .given($content.stop_buttons, |body, all| body.stop_buttons(all))
@@ -183,14 +186,7 @@ pub(super) async fn edit(
     let needs_review =
         kept != old || draft.category.is_some() || !draft.content.leave_unchanged(&old);
     if !needs_review && (draft.max_price.is_some() || draft.delivery_ttl.is_some()) {
-        let body = ChannelTemplateEdit::fields()
-            .instance(draft.named.instance)
-            .name(draft.named.name)
-            .language(draft.named.language)
-            .given(draft.delivery_ttl, |body, ttl| {
-                body.message_send_ttl_seconds(ttl)
-            })
-            .given(draft.max_price, |body, spec| body.optimization_spec(spec));
+        let body = drafted!(ChannelTemplateEdit, draft);
         return post(client, EditChannelTemplate::call(body)).await;
     }
     ensure!(

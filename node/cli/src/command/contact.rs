@@ -278,36 +278,30 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                     .map(|own| own.unrecorded_taken_back);
                 unrecorded_noes.map(|all| all.saturating_sub(used.unwrap_or_default()))
             };
+            // The two routes take the same parameters, but each has its own methods for them.
+            macro_rules! with_options {
+                ($call:expr) => {
+                    |filter: &FilterArgs, so_far: &Imported| {
+                        $call
+                            .only(&filter.only)
+                            .date_order(&filter.date_order)
+                            .skip_columns(&skip_columns)
+                            .consent(&consent)
+                            .no_means(&no_means)
+                            .unrecorded_noes(still_confirmed(so_far))
+                            .group_id(group)
+                            .country(&country)
+                            .update_names(update_names)
+                    }
+                };
+            }
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");
-                let call = |filter: &FilterArgs, so_far: &Imported| {
-                    PreviewContactImport::call()
-                        .only(&filter.only)
-                        .date_order(&filter.date_order)
-                        .skip_columns(&skip_columns)
-                        .consent(&consent)
-                        .no_means(&no_means)
-                        .unrecorded_noes(still_confirmed(so_far))
-                        .group_id(group)
-                        .country(&country)
-                        .update_names(update_names)
-                };
+                let call = with_options!(PreviewContactImport::call());
                 return list.import(&client, call, json).await;
             }
             let id = jiff::Timestamp::now().to_string();
-            let call = |filter: &FilterArgs, so_far: &Imported| {
-                ImportContacts::call()
-                    .import_id(&id)
-                    .only(&filter.only)
-                    .date_order(&filter.date_order)
-                    .skip_columns(&skip_columns)
-                    .consent(&consent)
-                    .no_means(&no_means)
-                    .unrecorded_noes(still_confirmed(so_far))
-                    .group_id(group)
-                    .country(&country)
-                    .update_names(update_names)
-            };
+            let call = with_options!(ImportContacts::call().import_id(&id));
             return list.import(&client, call, json).await;
         }
         ContactAction::Remove { contact } => {

@@ -11,7 +11,7 @@ use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
 
 use super::refusals::Refusals;
-use super::rules::{OrNone, or_none};
+use super::rules::{OrNone, count_or_none};
 use crate::client::{Client, NodeClient, with_options};
 use crate::command::contact::group;
 use crate::command::lookup;
@@ -68,7 +68,7 @@ pub struct AudienceOptions {
     #[arg(long, value_name = "MODE", value_parser = ["checked", "growing", "fixed"])]
     pub(super) audience_mode: Option<String>,
     /// Refuse to start if the campaign has more recipients than this. `none` removes the limit.
-    #[arg(long, value_name = "COUNT", value_parser = |text: &str| or_none(text, number))]
+    #[arg(long, value_name = "COUNT", value_parser = count_or_none)]
     pub(super) max_people: Option<OrNone<u64>>,
 }
 
@@ -235,11 +235,6 @@ async fn fields(
         audience = audience.batches(batches);
     }
     Ok((!audience.is_empty()).then_some(audience))
-}
-
-fn number(text: &str) -> Result<u64, String> {
-    text.parse()
-        .map_err(|_| "must be a whole number, or none".to_owned())
 }
 
 fn earlier_rows(text: &str) -> Result<NamedRows, String> {

@@ -102,6 +102,11 @@ pub(crate) fn or_none<T>(
     (text != NONE).then(|| parse(text)).transpose().map(OrNone)
 }
 
+pub(crate) fn count_or_none(text: &str) -> Result<OrNone<u64>, String> {
+    let wrong = |_| "must be a whole number, or none".to_owned();
+    or_none(text, |count| count.parse().map_err(wrong))
+}
+
 fn time(text: &str) -> Result<OrNone<Timestamp>, String> {
     let wrong = |_| "must be a time with its offset, such as 2027-03-12T09:00:00+03:00".to_owned();
     or_none(text, |time| time.parse().map_err(wrong))

@@ -2,10 +2,10 @@
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use serde_json::json;
 use zajil_contract::contacts::{ColumnDeletion, ContactProgress, DeleteContactColumn};
 use zajil_contract::route::Fields;
 
+use super::matching::print_result;
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, shown};
@@ -27,12 +27,8 @@ impl DeletedColumn {
             Some(expected) => expected,
             None => self.confirmed_count(client, json).await?,
         };
-        let ContactProgress {
-            matched, changed, ..
-        } = run_steps(client, self.body().expected(expected)).await?;
-        let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
-        let result = json!({ "matched": matched, "changed": changed });
-        output::print_either(&result, &text, json)
+        let last = run_steps(client, self.body().expected(expected)).await?;
+        print_result(&last, json)
     }
 
     /// Counts the contacts that have the column, and fails unless a person agrees to the deletion.

@@ -76,9 +76,7 @@ impl Matching {
             .all(self.all)
             .expected(self.expect);
         let mut progress = Progress::new(Some(0), "contacts");
-        let ContactProgress {
-            matched, changed, ..
-        } = loop {
+        let last = loop {
             let step = client.call(call(body.clone())).await?.data;
             let Some(cursor) = &step.next_cursor else {
                 break step;
@@ -91,8 +89,16 @@ impl Matching {
             );
         };
         drop(progress);
-        let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
-        let result = json!({ "matched": matched, "changed": changed });
-        output::print_either(&result, &text, json)
+        print_result(&last, json)
     }
+}
+
+/// Prints how many contacts have matched, and how many of them were changed.
+pub(super) fn print_result(last: &ContactProgress, json: bool) -> Result<()> {
+    let ContactProgress {
+        matched, changed, ..
+    } = last;
+    let text = output::aligned(&[("matched", shown(matched)), ("changed", shown(changed))]);
+    let result = json!({ "matched": matched, "changed": changed });
+    output::print_either(&result, &text, json)
 }

@@ -6,7 +6,7 @@ use zajil_contract::instances::{GetInstance, InstanceChange, PacingFields, Rate,
 
 use super::{fields, pair};
 use crate::client::{Client, NodeClient};
-use crate::command::batch::rules::{OrNone, or_none};
+use crate::command::batch::rules::{OrNone, count_or_none};
 use crate::command::{rate, secrets};
 
 /// Options of `zajil number update`.
@@ -17,7 +17,7 @@ pub struct UpdateArgs {
     #[arg(value_name = "NAME")]
     pub(super) instance: String,
     /// Maximum number of messages per day, or `none` to remove the cap.
-    #[arg(long, group = "change", value_name = "COUNT", value_parser = daily_cap)]
+    #[arg(long, group = "change", value_name = "COUNT", value_parser = count_or_none)]
     pub(super) daily_cap: Option<OrNone<u64>>,
     /// Time zone of the daily cap, such as Asia/Riyadh. The count starts again at midnight in this
     /// time zone.
@@ -61,9 +61,4 @@ pub(super) async fn run(client: &NodeClient, args: UpdateArgs, json: bool) -> Re
         change = change.transport_settings(fields::changed(current, args.options)?);
     }
     super::show(client, UpdateInstance::call(args.instance, change), json).await
-}
-
-fn daily_cap(text: &str) -> Result<OrNone<u64>, String> {
-    let wrong = |_| "must be a whole number, or none".to_owned();
-    or_none(text, |count| count.parse().map_err(wrong))
 }

@@ -11,6 +11,7 @@ use zajil_contract::lists::UncomparedCells;
 use zajil_contract::route::Call;
 
 use crate::failure::Failure;
+use crate::form::from_form;
 use crate::view::filter::Filter;
 use crate::view::paging::ROWS;
 use crate::visit::Visit;
@@ -54,9 +55,7 @@ impl Matches {
         if !filter.is_empty() || visit.form.has("search") {
             return Self::read_step(visit, filter, earlier).await;
         }
-        let call = ListContacts::call()
-            .group_id(visit.form.optional("group_id"))
-            .cursor(visit.form.optional("cursor"));
+        let call = from_form!(ListContacts::call(), visit.form, [group_id, cursor]);
         let page = visit.api().get(call.per_page(ROWS)).await?;
         Ok(Self {
             rows: page.data,
@@ -122,9 +121,7 @@ impl Matches {
 
 /// One step through the contacts that the search and the group of the list select.
 pub(super) fn scan(visit: &Visit) -> Call<ScanContacts> {
-    ScanContacts::call()
-        .search(visit.form.optional("search"))
-        .group_id(visit.form.optional("group_id"))
+    from_form!(ScanContacts::call(), visit.form, [search, group_id])
 }
 
 impl Tally {

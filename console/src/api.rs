@@ -13,6 +13,7 @@ use zajil_client::{Client, Outgoing, ReplyError};
 use zajil_contract::route::{ACCOUNT, Call, DASHBOARD, JsonRoute, RouteInfo};
 
 use crate::failure::{Failure, Outcome};
+use crate::visit::Visit;
 
 /// With these, login delays and the audit log see the browser behind a proxy.
 const FORWARDED: [&str; 4] = [
@@ -36,6 +37,12 @@ pub(crate) struct Api<'a> {
 }
 
 impl Api<'_> {
+    /// Leaves out the idempotency key of the form, which fits only one request.
+    pub(crate) const fn without_key(mut self) -> Self {
+        self.idempotency_key = None;
+        self
+    }
+
     /// Returns only the data of a response.
     pub(crate) async fn get<R: JsonRoute>(&self, call: Call<R>) -> Result<R::Data, Failure> {
         Ok(self.call(call).await?.data)
@@ -51,6 +58,13 @@ impl Api<'_> {
             Err(failure) if absent.contains(&failure.status) => Ok(None),
             found => found.map(Some),
         }
+    }
+}
+
+impl Visit {
+    /// Calls a route as the visitor, and returns the data of the response.
+    pub(crate) async fn get<R: JsonRoute>(&self, call: Call<R>) -> Result<R::Data, Failure> {
+        self.api().get(call).await
     }
 }
 

@@ -87,7 +87,7 @@ impl Visit {
     /// The operator's token has no user, so it does not work as a cookie.
     async fn read_session(&self) -> Result<SignedIn, Failure> {
         self.token().ok_or_else(Failure::signed_out)?;
-        let session = self.api().get(GetSignedIn::call()).await?;
+        let session = self.get(GetSignedIn::call()).await?;
         session.user.as_ref().ok_or_else(Failure::signed_out)?;
         Ok(session)
     }

@@ -36,7 +36,7 @@ struct ConsentPage<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let account = visit.api().get(GetAccount::call()).await?;
+    let account = visit.get(GetAccount::call()).await?;
     visit.render(&AccountPage { visit, account })
 }
 
@@ -55,7 +55,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn show_consent(visit: &Visit) -> Outcome {
-    let account = visit.api().get(GetAccount::call()).await?;
+    let account = visit.get(GetAccount::call()).await?;
     let cap = account.marketing_cap.unwrap_or(USUAL_CAP);
     visit.render(&ConsentPage {
         visit,
@@ -80,7 +80,7 @@ pub(crate) async fn change_consent(visit: &Visit) -> Outcome {
     let cap = json!({ "messages": form.number("messages"), "days": form.number("days") });
     let cap = json!(form.has("has_cap").then_some(cap));
     // Setting the cap asks all nodes, so it is sent only if it has changed.
-    let before = visit.api().get(GetAccount::call()).await?.marketing_cap;
+    let before = visit.get(GetAccount::call()).await?.marketing_cap;
     if cap != json!(before) {
         change = change.marketing_cap(cap);
     }

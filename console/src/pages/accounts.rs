@@ -59,7 +59,7 @@ pub(crate) async fn download(visit: &Visit) -> Outcome {
 /// Leads to the limits of the new account.
 pub(crate) async fn create(visit: &Visit) -> Outcome {
     let fields = from_form!(NewAccount::fields(), visit.form, [name, country]);
-    let account = visit.api().get(CreateManagedAccount::call(fields)).await?;
+    let account = visit.get(CreateManagedAccount::call(fields)).await?;
     visit.redirect(&format!("{LIST}/{}?done=create", account.id))
 }
 
@@ -74,7 +74,7 @@ async fn read(visit: &Visit) -> Result<ManagedAccounts, Failure> {
     .to(visit.day_after_last()?)
     .real_only(true)
     .per_page(ROWS);
-    visit.api().get(call).await
+    visit.get(call).await
 }
 
 /// Counts the accounts that need attention on all pages, unless the list shows only those.
@@ -83,7 +83,7 @@ async fn count_troubled(visit: &Visit) -> Result<usize, Failure> {
         return Ok(0);
     }
     let call = ListManagedAccounts::call().attention(true).per_page(1);
-    Ok(visit.api().get(call).await?.total)
+    Ok(visit.get(call).await?.total)
 }
 
 impl ListPage<'_> {

@@ -110,10 +110,7 @@ pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
 pub(crate) async fn start(visit: &Visit) -> Outcome {
     let shown = visit.form.number("people").as_u64();
     // A campaign to an audience has all its rows, and only a sealed one can finish.
-    let api = Api {
-        idempotency_key: None,
-        ..visit.api()
-    };
+    let api = visit.api().without_key();
     let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
     if batch.audience.is_some() && !batch.sealed {
         api.get(SealBatch::call(batch.id)).await?;
@@ -177,7 +174,7 @@ pub(crate) async fn cancel(visit: &Visit) -> Outcome {
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     // The form sends every setting, so an older page would undo what a colleague has saved.
     if let Some(seen) = visit.form.optional("seen") {
-        let present = visit.api().get(GetBatch::call(&visit.id)).await?.batch;
+        let present = visit.get(GetBatch::call(&visit.id)).await?.batch;
         if seen != changeable_settings(&present) {
             let why = visit.translate("These settings were changed after you opened this page, so your changes were not saved. Reload the page and try again.");
             return Err(Failure::field("seen", why));
@@ -195,7 +192,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
 
 pub(crate) async fn test(visit: &Visit) -> Outcome {
     let test = BatchTest::fields().recipients(visit.form.list("recipients"));
-    let messages = visit.api().get(TestBatch::call(&visit.id, test)).await?;
+    let messages = visit.get(TestBatch::call(&visit.id, test)).await?;
     visit.render(&Tested { visit, messages })
 }
 

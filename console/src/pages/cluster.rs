@@ -16,6 +16,6 @@ struct ClusterPage<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let cluster = visit.api().get(GetCluster::call()).await?;
+    let cluster = visit.get(GetCluster::call()).await?;
     visit.render(&ClusterPage { visit, cluster })
 }

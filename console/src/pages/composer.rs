@@ -54,7 +54,7 @@ pub(super) async fn uploaded_file(visit: &Visit) -> Result<Option<Media>, Failur
 
 pub(super) async fn chosen_file(visit: &Visit) -> Result<Option<Media>, Failure> {
     match visit.form.number("media_id").as_u64() {
-        Some(id) => visit.api().get(GetMedia::call(id)).await.map(Some),
+        Some(id) => visit.get(GetMedia::call(id)).await.map(Some),
         None => Ok(None),
     }
 }

@@ -62,7 +62,7 @@ pub(crate) async fn list(request: &Visit) -> Outcome {
         found => (found?, None),
     };
     let names = columns::names(visit).await?;
-    let groups = visit.api().get(ListContactGroups::call()).await?;
+    let groups = visit.get(ListContactGroups::call()).await?;
     visit.render(&ListPage {
         visit,
         filter,
@@ -88,8 +88,8 @@ pub(crate) async fn export(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let contact = visit.api().get(GetContact::call(&visit.id)).await?;
-    let groups = visit.api().get(ListContactGroups::call()).await?;
+    let contact = visit.get(GetContact::call(&visit.id)).await?;
+    let groups = visit.get(ListContactGroups::call()).await?;
     let cells = columns::fields(&contact, &columns::names(visit).await?);
     visit.render(&ContactPage {
         visit,
@@ -140,7 +140,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
 
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     // The dialog has shown the only warning of this call.
-    visit.api().get(DeleteContact::call(&visit.id)).await?;
+    visit.get(DeleteContact::call(&visit.id)).await?;
     visit.redirect(&format!("{LIST}?done=delete"))
 }
 

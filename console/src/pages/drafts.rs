@@ -23,7 +23,6 @@ use zajil_contract::batches::drafts::{
 use zajil_contract::overview::Search;
 
 use super::composer::uploaded_file;
-use crate::api::Api;
 use crate::failure::{Failure, Outcome};
 use crate::form::Form;
 use crate::visit::Visit;
@@ -79,10 +78,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     forms.extend(store_step(visit, Step::Message).await?);
     // Send no idempotency key: a form keeps its key while the user types, and the API refuses a key
     // that is used again with other fields.
-    let api = Api {
-        idempotency_key: None,
-        ..visit.api()
-    };
+    let api = visit.api().without_key();
     let draft = api
         .get(CreateDraft::call(NewDraft::fields().forms(forms)))
         .await?;
@@ -93,7 +89,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let draft = visit.api().get(GetDraft::call(&visit.id)).await?;
+    let draft = visit.get(GetDraft::call(&visit.id)).await?;
     let step = visit.form.optional("step");
     let step = Step::named(step.unwrap_or(saved_text(&draft, LAST_STEP)));
     page::render(visit, draft, step).await
@@ -117,14 +113,14 @@ pub(crate) async fn save(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn copy(visit: &Visit) -> Outcome {
-    let mut draft = visit.api().get(GetDraft::call(&visit.id)).await?;
+    let mut draft = visit.get(GetDraft::call(&visit.id)).await?;
     let mut message = Step::Message.form(&draft);
     message.set("name", origin::name_of_copy(visit, &name(visit, &draft)));
     draft.forms.extend([Step::Message.entry(&message)]);
     // The copy of an edit is a campaign of its own.
     draft.forms.remove(edit::EDITED);
     let new = NewDraft::fields().forms(draft.forms).list_of(draft.id);
-    let copy = visit.api().get(CreateDraft::call(new)).await?;
+    let copy = visit.get(CreateDraft::call(new)).await?;
     visit.redirect(&Step::Message.address(&copy))
 }
 
@@ -138,7 +134,7 @@ impl<'a> Shelf<'a> {
         let mut drafts = Vec::new();
         let has_tab = matches!(visit.form.text("state"), "" | "draft");
         if has_tab && visit.may_send() && !visit.form.has("cursor") {
-            drafts = visit.api().get(ListDrafts::call()).await?;
+            drafts = visit.get(ListDrafts::call()).await?;
         }
         let search = Search::new(visit.form.text("search"));
         drafts.retain(|draft| search.is_in_text(&name(visit, draft)));

@@ -43,8 +43,8 @@ macro_rules! reading {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let country = visit.api().get(GetAccount::call()).await?.country;
-    let groups = visit.api().get(ListContactGroups::call()).await?;
+    let country = visit.get(GetAccount::call()).await?.country;
+    let groups = visit.get(ListContactGroups::call()).await?;
     visit.render(&ImportPage {
         visit,
         country,
@@ -213,16 +213,12 @@ async fn upload<R: Route<Data = Imported>>(
 
 /// An import that has failed may have created the group already.
 async fn named_group(visit: &Visit, name: &str) -> Result<ContactGroup, Failure> {
-    let mut groups = visit
-        .api()
-        .get(ListContactGroups::call())
-        .await?
-        .into_iter();
+    let mut groups = visit.get(ListContactGroups::call()).await?.into_iter();
     if let Some(group) = groups.find(|group| group.name == name) {
         return Ok(group);
     }
     let call = CreateContactGroup::call(ContactGroupName::fields().name(name));
-    let created = visit.api().get(call).await;
+    let created = visit.get(call).await;
     created.map_err(|failure| failure.at("name", "new_group"))
 }
 

@@ -48,7 +48,7 @@ struct KeyFields<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let mut keys = visit.api().get(ListApiKeys::call()).await?;
+    let mut keys = visit.get(ListApiKeys::call()).await?;
     keys.sort_by_key(|key| !is_active(visit, key));
     let page = visit.page_of(keys, ROWS);
     let fields = KeyFields::read(visit, None).await?;
@@ -60,7 +60,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let keys = visit.api().get(ListApiKeys::call()).await?;
+    let keys = visit.get(ListApiKeys::call()).await?;
     let found = keys.iter().find(|key| key.id.to_string() == visit.id);
     let shown = found.ok_or_else(Failure::not_found)?;
     let fields = KeyFields::read(visit, Some(shown)).await?;
@@ -103,7 +103,7 @@ pub(crate) async fn revoke(visit: &Visit) -> Outcome {
 impl<'a> KeyFields<'a> {
     /// Without a key, returns the fields of a new one.
     async fn read(visit: &'a Visit, key: Option<&'a ShownKey>) -> Result<Self, Failure> {
-        let max_quota = visit.api().get(GetAccount::call()).await?.max_rate_limit;
+        let max_quota = visit.get(GetAccount::call()).await?.max_rate_limit;
         let quota = key.map_or(USUAL_QUOTA, |key| key.rate_limit);
         Ok(Self {
             visit,

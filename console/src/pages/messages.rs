@@ -75,7 +75,7 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
     .real_only(numbers.has_real() && !is_narrowed)
     .status(status)
     .skipped(skipped);
-    let mut list = visit.api().get(call.per_page(ROWS)).await?;
+    let mut list = visit.get(call.per_page(ROWS)).await?;
     for row in &mut list.data {
         // The list has the name of a template, and people know it by its text.
         if let Some(sent) = list.templates.iter().find(|it| it.message_id == row.id) {
@@ -106,7 +106,7 @@ pub(crate) async fn received(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let message = visit.api().get(GetMessage::call(&visit.id)).await?;
+    let message = visit.get(GetMessage::call(&visit.id)).await?;
     let mut page = MessagePage {
         visit,
         message,
@@ -146,7 +146,7 @@ pub(super) struct Previews {
 
 impl Previews {
     pub(super) async fn of(&mut self, visit: &Visit, id: u64) -> Result<Preview, Failure> {
-        let message = visit.api().get(GetMessage::call(id)).await?;
+        let message = visit.get(GetMessage::call(id)).await?;
         let known = self.templates.entry(message.instance.id).or_default();
         if known.is_empty() {
             *known = templates_used(visit, &message.instance).await?;

@@ -72,8 +72,7 @@ pub(crate) async fn connect(visit: &Visit) -> Outcome {
 /// Ends the holds whose cause a user can remove, such as a missing payment method.
 pub(crate) async fn reconnect(visit: &Visit) -> Outcome {
     // One key cannot serve two requests.
-    let mut api = visit.api();
-    api.idempotency_key = None;
+    let api = visit.api().without_key();
     api.get(DisconnectInstance::call(&visit.id)).await?;
     connect(visit).await
 }
@@ -129,7 +128,7 @@ impl NumberChoice {
     /// Proposes the number that was last chosen for a campaign, or else one of the Cloud API. A
     /// simulated number is proposed only while the account has no other.
     pub(crate) async fn read(visit: &Visit) -> Result<Self, Failure> {
-        let page = visit.api().get(ListInstanceStates::call()).await?;
+        let page = visit.get(ListInstanceStates::call()).await?;
         let last = visit.remembered("instance").unwrap_or_default();
         let last = percent_encoding::percent_decode_str(last).decode_utf8_lossy();
         let usual = page.data.iter().min_by_key(|row| {

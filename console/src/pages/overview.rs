@@ -49,21 +49,15 @@ struct OverviewPage<'a> {
 pub(crate) async fn show(visit: &Visit) -> Outcome {
     let mut webhooks = Vec::new();
     if visit.is_admin() {
-        let all = visit.api().get(ListWebhooks::call()).await?.data;
+        let all = visit.get(ListWebhooks::call()).await?.data;
         webhooks.extend(all.into_iter().filter(needs_attention).take(ROWS));
     }
     let mut overview = visit.real_overview().await?;
-    let mut recent = visit
-        .api()
-        .get(GetRecentFigures::call().real_only(true))
-        .await?;
+    let mut recent = visit.get(GetRecentFigures::call().real_only(true)).await?;
     let is_real = overview.has_real_instance || recent.month.total > 0;
     if !is_real {
-        recent = visit.api().get(GetRecentFigures::call()).await?;
-        overview = visit
-            .api()
-            .get(GetOverview::call().as_campaigns(true))
-            .await?;
+        recent = visit.get(GetRecentFigures::call()).await?;
+        overview = visit.get(GetOverview::call().as_campaigns(true)).await?;
     }
     let mut preparations = None;
     if Preparations::are_shown(visit, &overview) {
@@ -91,7 +85,7 @@ impl Visit {
     /// The figures of the account without those of its simulated numbers.
     pub(super) async fn real_overview(&self) -> Result<Overview, Failure> {
         let call = GetOverview::call().real_only(true).as_campaigns(true);
-        self.api().get(call).await
+        self.get(call).await
     }
 }
 

@@ -33,7 +33,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     let conversation = Box::pin(read).await?;
     let (ids, mut groups) = (conversation.group_ids(), Vec::new());
     if !ids.is_empty() && !visit.is_poll() {
-        let all = visit.api().get(ListContactGroups::call()).await?;
+        let all = visit.get(ListContactGroups::call()).await?;
         groups.extend(ids.iter().map(|id| (*id, group_name(id, &all))));
     }
     visit.render(&PersonPage {

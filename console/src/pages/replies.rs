@@ -76,7 +76,7 @@ pub(crate) async fn dismiss(visit: &Visit) -> Outcome {
         ));
     }
     for id in ids {
-        visit.api().get(DismissReply::call(id)).await?;
+        visit.get(DismissReply::call(id)).await?;
     }
     let next = own_page(visit.form.optional("next").unwrap_or(visit.page()));
     Notice::of_warnings(visit, Vec::new(), "reply_dismissed", next).answer()
@@ -118,7 +118,7 @@ pub(crate) async fn decide(visit: &Visit) -> Outcome {
 impl Visit {
     /// A page about something else also works without the count.
     pub(crate) async fn count_replies(&self) {
-        if let Ok(counts) = self.api().get(CountReplies::call()).await {
+        if let Ok(counts) = self.get(CountReplies::call()).await {
             *self.replies.lock() = counts;
         }
     }
@@ -142,7 +142,7 @@ impl Visit {
         &self,
         call: Call<ListReplies>,
     ) -> Result<RecentReplies, Failure> {
-        let page = self.api().get(call).await?;
+        let page = self.get(call).await?;
         if !self.form.has("before") {
             *self.replies.lock() = page.counts;
         }

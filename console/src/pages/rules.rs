@@ -38,7 +38,7 @@ struct RulesPage<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let account = visit.api().get(GetAccount::call()).await?;
+    let account = visit.get(GetAccount::call()).await?;
     visit.render(&RulesPage { visit, account })
 }
 

@@ -39,7 +39,7 @@ pub(super) async fn login_page_after(
     let status = failure
         .as_ref()
         .map_or(StatusCode::OK, |failure| failure.status);
-    let methods = visit.api().get(GetSignInMethods::call()).await?;
+    let methods = visit.get(GetSignInMethods::call()).await?;
     let mut response = visit.render(&LoginPage {
         visit,
         methods,
@@ -54,14 +54,14 @@ pub(crate) async fn login(visit: &Visit) -> Outcome {
     let credentials = Credentials::fields()
         .email(visit.form.text("email"))
         .password(visit.form.text("password"));
-    let session = visit.api().get(Login::call(credentials)).await?;
+    let session = visit.get(Login::call(credentials)).await?;
     visit.redirect_with_session(visit.form.text("next"), Some(&session.token))
 }
 
 /// Also works if the session has ended or its account is suspended, because the session at the
 /// sign-in provider may still be open.
 pub(crate) async fn logout(visit: &Visit) -> Outcome {
-    if let Err(failure) = visit.api().get(Logout::call()).await
+    if let Err(failure) = visit.get(Logout::call()).await
         && ![StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&failure.status)
     {
         return Err(failure);
@@ -80,7 +80,7 @@ pub(crate) async fn change_password(visit: &Visit) -> Outcome {
         .current_password(visit.form.text("current_password"))
         .password(super::users::new_password(visit, email)?);
     // A new password ends all sessions, so the browser needs the new one.
-    let session = visit.api().get(ChangePassword::call(change)).await?;
+    let session = visit.get(ChangePassword::call(change)).await?;
     visit.redirect_with_session("/console/settings?done=change", Some(&session.token))
 }
 

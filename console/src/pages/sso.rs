@@ -27,7 +27,7 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     let next = visit.form.text("next");
     let new_login = visit.cookie(&visit.host_cookie(NEW_LOGIN_COOKIE));
     let call = StartSso::call().new_login(new_login.is_some());
-    let attempt = match visit.api().get(call).await {
+    let attempt = match visit.get(call).await {
         Ok(attempt) => attempt,
         Err(failure) => return login_page_after(visit, Some(failure), next).await,
     };
@@ -55,7 +55,7 @@ pub(crate) async fn finish(visit: &Visit) -> Outcome {
                 .or(query.optional("error")),
         );
     let next = attempt.text("next");
-    match visit.api().get(FinishSso::call(callback)).await {
+    match visit.get(FinishSso::call(callback)).await {
         Ok(session) => {
             let response = visit.redirect_with_session(next, Some(&session.token))?;
             let response = visit.with_cookie(response, &format!("{name}=; Max-Age=0"))?;

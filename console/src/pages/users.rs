@@ -74,7 +74,7 @@ pub(crate) async fn creations(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let page = visit.page_of(visit.api().get(ListUsers::call()).await?, ROWS);
+    let page = visit.page_of(visit.get(ListUsers::call()).await?, ROWS);
     visit.render(&ListPage { visit, page })
 }
 
@@ -123,7 +123,7 @@ pub(super) fn new_password<'v>(visit: &'v Visit, email: &str) -> Result<Option<&
 }
 
 async fn member(visit: &Visit) -> Result<AccountUser, Failure> {
-    let mut users = visit.api().get(ListUsers::call()).await?.into_iter();
+    let mut users = visit.get(ListUsers::call()).await?.into_iter();
     let member = users.find(|user| user.id.to_string() == visit.id);
     member.ok_or_else(Failure::not_found)
 }

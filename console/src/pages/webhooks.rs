@@ -39,7 +39,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let webhook = visit.api().get(GetWebhook::call(&visit.id)).await?;
+    let webhook = visit.get(GetWebhook::call(&visit.id)).await?;
     let page = visit.list(ListWebhookDeliveries::call(&visit.id)).await?;
     visit.render(&WebhookPage {
         visit,

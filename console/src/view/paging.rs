@@ -22,7 +22,7 @@ impl Visit {
         call: Call<R>,
     ) -> Result<Page<<R::Data as PageOf>::Entry>, Failure> {
         let cursor = self.form.optional("cursor").map(str::to_owned);
-        let page = self.api().get(call.page_after(cursor, ROWS)).await?;
+        let page = self.get(call.page_after(cursor, ROWS)).await?;
         let (rows, next_cursor) = page.into_entries();
         Ok(Page { rows, next_cursor })
     }

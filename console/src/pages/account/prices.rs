@@ -44,7 +44,7 @@ impl ListPage<'_> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let settings = visit.api().get(GetAccount::call()).await?;
+    let settings = visit.get(GetAccount::call()).await?;
     let Prices { currency, rates } = settings.prices.unwrap_or_default();
     let page = visit.page_of(rates, ROWS);
     let mut upcoming = settings.upcoming_prices;

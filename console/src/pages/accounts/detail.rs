@@ -23,7 +23,7 @@ struct AccountPage<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let account = visit.api().get(GetManagedAccount::call(&visit.id)).await?;
+    let account = visit.get(GetManagedAccount::call(&visit.id)).await?;
     visit.render(&AccountPage { visit, account })
 }
 

@@ -54,7 +54,7 @@ struct Figure<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let found = visit.api().get(GetCampaign::call(&visit.id)).await?;
+    let found = visit.get(GetCampaign::call(&visit.id)).await?;
     let batch = &found.batch.batch;
     let is_discarded = batch.ended_at.is_some() && batch.started_at.is_none();
     if found.first_id.to_string() != visit.id && (found.is_merged || is_discarded) {
@@ -76,7 +76,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         .find(is_chosen)
         .map(|retry| retry.batch.id);
     let current = match chosen.or(found.open_retry_id).filter(|_| found.is_merged) {
-        Some(id) => visit.api().get(GetBatch::call(id)).await?,
+        Some(id) => visit.get(GetBatch::call(id)).await?,
         None => found.batch.clone(),
     };
     let mut about = None;

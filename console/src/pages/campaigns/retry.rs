@@ -52,7 +52,7 @@ struct Ending {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
+    let campaign = visit.get(GetCampaign::call(&visit.id)).await?;
     let mut numbers = NumberChoice::read(visit).await?;
     numbers.keep_channels_of(&campaign.batch.batch.instances);
     let name = campaign.batch.batch.name.clone();
@@ -91,7 +91,7 @@ pub(super) async fn retries_to_repeat(
             Status::Unknown,
         ];
         if has_ended && unsent.iter().any(|status| retry.by_status.of(status) > 0) {
-            found.push(visit.api().get(GetBatch::call(retry.batch.id)).await?);
+            found.push(visit.get(GetBatch::call(retry.batch.id)).await?);
         }
     }
     found.retain(is_possible);
@@ -106,7 +106,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     let id = match visit.form.number("attempt").as_u64() {
         Some(id) => id,
         None => {
-            let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
+            let campaign = visit.get(GetCampaign::call(&visit.id)).await?;
             campaign.batch.batch.id
         }
     };

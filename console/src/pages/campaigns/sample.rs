@@ -70,9 +70,8 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 
 /// Creates the translations that the number lacks. A simulated number approves them at once.
 async fn create_template(visit: &Visit, number: &str) -> Result<(), Failure> {
-    let mut api = visit.api();
     // The key of the form belongs to the campaign, and fits only one request to each route.
-    api.idempotency_key = None;
+    let api = visit.api().without_key();
     let sync = SyncChannelTemplates::call(SyncTemplates::fields().instance(number));
     let present = api.get(sync).await?;
     for (language, text, labels) in TRANSLATIONS {

@@ -6,7 +6,6 @@ use zajil_contract::contacts::{ColumnDeletion, DeleteContactColumn};
 
 use super::columns::{BUILT_IN, names};
 use super::selection::Unfinished;
-use crate::api::Api;
 use crate::failure::Outcome;
 use crate::view::notice::Notice;
 use crate::view::paging::{Page, ROWS};
@@ -31,10 +30,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 /// A script gets the progress after each step, and asks for the next one.
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     // The steps are different requests, so they cannot share the key of the form.
-    let api = Api {
-        idempotency_key: None,
-        ..visit.api()
-    };
+    let api = visit.api().without_key();
     let mut cursor = visit.form.optional("cursor").map(str::to_owned);
     loop {
         let body = ColumnDeletion::fields()

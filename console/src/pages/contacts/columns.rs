@@ -29,7 +29,7 @@ struct ValuesStep<'a> {
 
 /// The names of all columns of the account's contacts.
 pub(crate) async fn names(visit: &Visit) -> Result<Vec<String>, Failure> {
-    Ok(visit.api().get(ListContactColumns::call()).await?.columns)
+    Ok(visit.get(ListContactColumns::call()).await?.columns)
 }
 
 /// Shows the filter with the values that one step through the contacts finds in `column`.

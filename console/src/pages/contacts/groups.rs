@@ -21,7 +21,7 @@ struct ListPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let mut all = visit.api().get(ListContactGroups::call()).await?;
+    let mut all = visit.get(ListContactGroups::call()).await?;
     let search = visit.form.text("search").trim().to_lowercase();
     all.retain(|group| group.name.to_lowercase().contains(&search));
     // Each row has two dialogs.

@@ -56,7 +56,7 @@ impl Matches {
             return Self::read_step(visit, filter, earlier).await;
         }
         let call = from_form!(ListContacts::call(), visit.form, [group_id, cursor]);
-        let page = visit.api().get(call.per_page(ROWS)).await?;
+        let page = visit.get(call.per_page(ROWS)).await?;
         Ok(Self {
             rows: page.data,
             tally: Tally {

@@ -122,7 +122,7 @@ async fn delete(visit: &Visit, ids: Vec<u64>) -> Outcome {
         return answer;
     }
     for id in ids {
-        match visit.api().get(DeleteContact::call(id)).await {
+        match visit.get(DeleteContact::call(id)).await {
             // Somebody else was faster, or this repeats an interrupted request.
             Err(failure) if failure.status == StatusCode::NOT_FOUND => {}
             deleted => deleted.map(drop)?,

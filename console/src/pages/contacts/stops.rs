@@ -40,10 +40,7 @@ pub(super) async fn of_matches(visit: &Visit) -> Result<Option<Outcome>, Failure
     let call = scan(visit)
         .only(visit.form.all("only"))
         .date_order(visit.form.optional("date_order"));
-    let step = visit
-        .api()
-        .get(call.before(before).count_stops(true))
-        .await?;
+    let step = visit.get(call.before(before).count_stops(true)).await?;
     let stops = stops.saturating_add(step.stops.unwrap_or(0));
     let checked = checked.saturating_add(step.checked);
     let Some(before) = step.next_before else {

@@ -6,7 +6,6 @@ use zajil_contract::batches::{BatchChange, GetBatch, GetBatchContent, UpdateBatc
 use zajil_contract::words::BatchState;
 
 use super::{Step, origin, saved_text};
-use crate::api::Api;
 use crate::failure::{Failure, Outcome};
 use crate::form::Form;
 use crate::visit::Visit;
@@ -23,10 +22,7 @@ pub(super) struct Edited {
 
 pub(crate) async fn reopen(visit: &Visit) -> Outcome {
     // One key cannot serve several requests.
-    let api = Api {
-        idempotency_key: None,
-        ..visit.api()
-    };
+    let api = visit.api().without_key();
     let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
     let content = api.get(GetBatchContent::call(batch.id)).await?;
     if batch.started_at.is_some() {

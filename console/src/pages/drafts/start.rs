@@ -10,14 +10,14 @@ use crate::pages::campaigns::Tested;
 use crate::visit::Visit;
 
 pub(crate) async fn test(visit: &Visit) -> Outcome {
-    let draft = visit.api().get(GetDraft::call(&visit.id)).await?;
+    let draft = visit.get(GetDraft::call(&visit.id)).await?;
     let plan = Box::pin(Plan::read(visit, draft, Step::Review)).await?;
     plan.check(Step::Message)
         .and(plan.check(Step::Recipients))?;
     let test = plan
         .trial(Step::Recipients)
         .recipients(visit.form.list("recipients"));
-    let messages = visit.api().get(TestDraft::call(&visit.id, test)).await?;
+    let messages = visit.get(TestDraft::call(&visit.id, test)).await?;
     visit.render(&Tested { visit, messages })
 }
 

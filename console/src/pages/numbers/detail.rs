@@ -28,15 +28,15 @@ struct NumberPage<'a> {
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let number = visit.api().get(GetInstance::call(&visit.id)).await?;
+    let number = visit.get(GetInstance::call(&visit.id)).await?;
     let stats = GetStats::call().instance(&number.instance_name);
-    let drafted = visit.api().get(stats).await?.draft;
+    let drafted = visit.get(stats).await?.draft;
     let mut page = NumberPage {
         drafted,
         visit,
         number,
         pairing: None,
-        max_daily_cap: visit.api().get(GetAccount::call()).await?.max_daily_cap,
+        max_daily_cap: visit.get(GetAccount::call()).await?.max_daily_cap,
     };
     // Whoever scans the code gets the number, so the API shows it only to admins.
     if page.needs_pairing() && visit.is_admin() {

@@ -46,7 +46,7 @@ struct Checklist<'a> {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let account = visit.api().get(GetAccount::call()).await?;
+    let account = visit.get(GetAccount::call()).await?;
     visit.render(&NewPage {
         visit,
         max_numbers: account.max_instances,
@@ -83,7 +83,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 
 pub(crate) async fn check(visit: &Visit) -> Outcome {
     let call = CheckInstance::call(&visit.id);
-    let checks = visit.api().get(call).await?.checks;
+    let checks = visit.get(call).await?.checks;
     visit.render(&Checklist { visit, checks })
 }
 
@@ -94,7 +94,7 @@ pub(crate) async fn replace_secrets(visit: &Visit) -> Outcome {
 
 /// The API replaces all settings at once.
 pub(crate) async fn replace_ids(visit: &Visit) -> Outcome {
-    let number = visit.api().get(GetInstance::call(&visit.id)).await?;
+    let number = visit.get(GetInstance::call(&visit.id)).await?;
     let mut settings = number.transport_settings;
     settings.retain(|_, value| value.is_some());
     for (name, id) in visit.form.filled(&SETTINGS) {
@@ -114,7 +114,7 @@ pub(crate) async fn replace_ids(visit: &Visit) -> Outcome {
 /// that fits it, and no longer follows the channel.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let form = &visit.form;
-    let stored = visit.api().get(GetPacing::call(&visit.id)).await?;
+    let stored = visit.get(GetPacing::call(&visit.id)).await?;
     let keeps_rate = form.number("rate").as_f64() == Some(stored.rate.count)
         && form.text("per") == stored.rate.per.as_str();
     let pacing = PacingFields::fields()

@@ -31,8 +31,8 @@ impl Preparations {
     pub(super) async fn read(visit: &Visit) -> Result<Self, Failure> {
         let numbers = NumberChoice::read(visit).await?;
         let all = templates::of(visit, &numbers.chosen).await?;
-        let contacts = visit.api().get(ListContacts::call().per_page(1)).await?;
-        let prices = visit.api().get(GetAccount::call()).await?.prices;
+        let contacts = visit.get(ListContacts::call().per_page(1)).await?;
+        let prices = visit.get(GetAccount::call()).await?.prices;
         Ok(Self {
             uses_cloud: numbers.transport == CLOUD,
             has_template: all.iter().any(templates::can_be_sent),

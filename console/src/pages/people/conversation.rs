@@ -76,10 +76,7 @@ impl<'a> Conversation<'a> {
         cursor: Option<&str>,
     ) -> Result<Self, Failure> {
         let call = GetPerson::call(address).cursor(cursor);
-        let mut person = visit
-            .api()
-            .get(call.by_sending(true).per_page(ROWS))
-            .await?;
+        let mut person = visit.get(call.by_sending(true).per_page(ROWS)).await?;
         let channels = Channels::read(visit, &person).await?;
         let mut reply = None;
         let has_deleted = |line: &PersonMessage| line.instance.deleted.is_some();
@@ -280,7 +277,7 @@ impl Bubble {
         if line.direction == Direction::Outbound && !line.echo && !is_text {
             preview = previews.of(visit, line.id).await?;
         } else if !preview.media.is_empty() {
-            let media = visit.api().get(GetInbound::call(line.id)).await?.media;
+            let media = visit.get(GetInbound::call(line.id)).await?.media;
             preview.file = media.map(|media| AttachedFile {
                 id: media.id.filter(|_| media.status == FileStatus::Available),
                 name: media.filename.or_empty().to_owned(),
@@ -300,12 +297,7 @@ async fn replaced_placeholders(
     for line in lines.iter().rev() {
         let is_placeholder = PLACEHOLDERS.contains(&&*line.message_type);
         if line.direction == Direction::Inbound && (is_placeholder || !open.is_empty()) {
-            let key = visit
-                .api()
-                .get(GetInbound::call(line.id))
-                .await?
-                .message_key
-                .id;
+            let key = visit.get(GetInbound::call(line.id)).await?.message_key.id;
             replaced.extend(open.remove(&key));
             open.extend(is_placeholder.then_some((key, line.id)));
         }

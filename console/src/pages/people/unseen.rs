@@ -31,7 +31,7 @@ pub(crate) async fn ask_again(visit: &Visit, sent: Outcome) -> Outcome {
         return Err(failure);
     };
     let call = GetPerson::call(visit.form.text("recipient").trim());
-    let person = visit.api().get(call.per_page(ROWS)).await?;
+    let person = visit.get(call.per_page(ROWS)).await?;
     let last_seen = visit.form.number("last_seen_id").as_u64();
     let mut response = visit.render(&UnseenPage {
         visit,

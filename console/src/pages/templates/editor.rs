@@ -98,8 +98,8 @@ impl<'a> EditorPage<'a> {
         fields: EditorFields,
         file: Option<Media>,
     ) -> Result<Self, Failure> {
-        let account = visit.api().get(GetAccount::call()).await?;
-        let declared = visit.api().get(ListStopButtons::call()).await?;
+        let account = visit.get(GetAccount::call()).await?;
+        let declared = visit.get(ListStopButtons::call()).await?;
         Ok(Self {
             visit,
             existing: None,

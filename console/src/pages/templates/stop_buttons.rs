@@ -23,7 +23,7 @@ struct ButtonsPage<'a> {
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
     let template = super::chosen(visit).await?;
-    let account = visit.api().get(GetAccount::call()).await?;
+    let account = visit.get(GetAccount::call()).await?;
     visit.render(&ButtonsPage {
         visit,
         template,

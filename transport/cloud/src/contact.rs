@@ -3,27 +3,24 @@
 use std::cell::OnceCell;
 
 use rustc_hash::FxHashMap;
-use serde::Deserialize;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Phone;
 
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(crate) struct Contact<'a> {
-    /// The number under which WhatsApp knows the person. It may differ from their phone number.
-    pub(crate) wa_id: Scalar<'a>,
-    pub(crate) user_id: Scalar<'a>,
-    /// The id that linked business portfolios share.
-    pub(crate) parent_user_id: Scalar<'a>,
-    pub(crate) profile: Lenient<Profile<'a>>,
-}
+meta_objects! {
+    pub(crate) struct Contact<'a> {
+        /// The number under which WhatsApp knows the person. It may differ from their phone number.
+        pub(crate) wa_id: Scalar<'a>,
+        pub(crate) user_id: Scalar<'a>,
+        /// The id that linked business portfolios share.
+        pub(crate) parent_user_id: Scalar<'a>,
+        pub(crate) profile: Lenient<Profile<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(crate) struct Profile<'a> {
-    pub(crate) name: Scalar<'a>,
+    pub(crate) struct Profile<'a> {
+        pub(crate) name: Scalar<'a>,
+    }
 }
 
 impl Contact<'_> {

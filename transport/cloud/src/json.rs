@@ -9,6 +9,17 @@ use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
+/// Declares objects in Meta's JSON. They borrow from the text with the lifetime `'a`, and any of
+/// their fields may be missing.
+macro_rules! meta_objects {
+    ($($object:item)+) => {$(
+        #[derive(Debug, Default, serde::Deserialize)]
+        #[serde(default, bound = "'de: 'a")]
+        $object
+    )+};
+}
+pub(crate) use meta_objects;
+
 /// A string or number. Any other value counts as an empty string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scalar<'a>(Cow<'a, str>);

@@ -14,7 +14,7 @@ use zajil_model::people::address::Address;
 use crate::contact::Contact;
 use crate::errors;
 use crate::graph::{NoReply, Reply};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 
 /// Header with the minutes until Meta accepts requests again, per account.
 const USAGE: &str = "x-business-use-case-usage";
@@ -44,38 +44,32 @@ pub(crate) enum Outcome {
     Ambiguous,
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct GraphError<'a> {
-    code: Scalar<'a>,
-    error_subcode: Scalar<'a>,
-    message: Scalar<'a>,
-    error_data: Lenient<ErrorData<'a>>,
-    fbtrace_id: Scalar<'a>,
-    /// Explains why a template is refused.
-    error_user_msg: Scalar<'a>,
-}
+meta_objects! {
+    struct GraphError<'a> {
+        code: Scalar<'a>,
+        error_subcode: Scalar<'a>,
+        message: Scalar<'a>,
+        error_data: Lenient<ErrorData<'a>>,
+        fbtrace_id: Scalar<'a>,
+        /// Explains why a template is refused.
+        error_user_msg: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(crate) struct ErrorData<'a> {
-    pub(crate) details: Scalar<'a>,
-}
+    pub(crate) struct ErrorData<'a> {
+        pub(crate) details: Scalar<'a>,
+    }
 
-/// The fields of a response that determine the outcome.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Answer<'a> {
-    error: Option<GraphError<'a>>,
-    messages: Option<Vec<Lenient<Accepted<'a>>>>,
-    contacts: Items<Contact<'a>>,
-}
+    /// The fields of a response that determine the outcome.
+    struct Answer<'a> {
+        error: Option<GraphError<'a>>,
+        messages: Option<Vec<Lenient<Accepted<'a>>>>,
+        contacts: Items<Contact<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Accepted<'a> {
-    id: Scalar<'a>,
-    message_status: Scalar<'a>,
+    struct Accepted<'a> {
+        id: Scalar<'a>,
+        message_status: Scalar<'a>,
+    }
 }
 
 /// What a response says beside the outcome.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize;
 use zajil_model::instance::hold::{Hold, HoldScope};
 use zajil_model::message::refusal::{Failure, Refusal};
 use zajil_model::people::phone::Phone;
@@ -11,7 +10,7 @@ use zajil_transport::{ManagementError, Quality, SessionEvent, TransportEvent};
 
 use crate::errors::{self, INVALID_TOKEN};
 use crate::instance::Instance;
-use crate::json::{Lenient, Scalar};
+use crate::json::{Lenient, Scalar, meta_objects};
 use crate::lookup::{self, LookupError, UNKNOWN_OBJECT};
 use crate::numbers::Profile;
 
@@ -28,20 +27,18 @@ const STANDARD_THROUGHPUT: u32 = 80;
 /// Messages per second of numbers that Meta upgraded.
 const HIGH_THROUGHPUT: u32 = 1_000;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Answer<'a> {
-    display_phone_number: Scalar<'a>,
-    quality_rating: Scalar<'a>,
-    whatsapp_business_manager_messaging_limit: Scalar<'a>,
-    throughput: Lenient<Throughput<'a>>,
-    is_on_biz_app: Lenient<bool>,
-}
+meta_objects! {
+    struct Answer<'a> {
+        display_phone_number: Scalar<'a>,
+        quality_rating: Scalar<'a>,
+        whatsapp_business_manager_messaging_limit: Scalar<'a>,
+        throughput: Lenient<Throughput<'a>>,
+        is_on_biz_app: Lenient<bool>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Throughput<'a> {
-    level: Scalar<'a>,
+    struct Throughput<'a> {
+        level: Scalar<'a>,
+    }
 }
 
 impl Profile {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use http::Method;
-use serde::Deserialize;
 use zajil_model::instance::channel_warning::{ChannelWarning, WarningKind};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
@@ -13,7 +12,7 @@ use zajil_transport::TransportEvent;
 use crate::fields::is_id;
 use crate::graph::{MAX_ANSWER, encoded, request};
 use crate::instance::Instance;
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::metrics;
 
 /// A number has a warning this long before its token ends. Tokens that expire are valid for 60 days.
@@ -21,29 +20,25 @@ const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 
 const DAY: u64 = 86_400;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Answer<'a> {
-    data: Lenient<Token<'a>>,
-}
+meta_objects! {
+    struct Answer<'a> {
+        data: Lenient<Token<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(crate) struct Token<'a> {
-    /// The app for which the token was made.
-    pub(crate) app_id: Scalar<'a>,
-    scopes: Items<Scalar<'a>>,
-    /// Unix time in seconds; 0 for tokens that never expire.
-    expires_at: Scalar<'a>,
-    granular_scopes: Items<Grant<'a>>,
-}
+    pub(crate) struct Token<'a> {
+        /// The app for which the token was made.
+        pub(crate) app_id: Scalar<'a>,
+        scopes: Items<Scalar<'a>>,
+        /// Unix time in seconds; 0 for tokens that never expire.
+        expires_at: Scalar<'a>,
+        granular_scopes: Items<Grant<'a>>,
+    }
 
-/// A permission, and the objects to which it is limited.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Grant<'a> {
-    scope: Scalar<'a>,
-    target_ids: Items<Scalar<'a>>,
+    /// A permission, and the objects to which it is limited.
+    struct Grant<'a> {
+        scope: Scalar<'a>,
+        target_ids: Items<Scalar<'a>>,
+    }
 }
 
 /// Returns the path of the request for a token.

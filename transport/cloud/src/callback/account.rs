@@ -1,44 +1,39 @@
 //! Parses callbacks from Meta about a whole business account: restrictions, templates and limits.
 
-use serde::Deserialize;
 use zajil_model::instance::channel_warning::ChannelWarning;
 use zajil_model::instance::hold::{Hold, HoldScope};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Notice, Quality, SessionEvent, TransportEvent};
 
 use super::post::Read;
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::profile::people_a_day;
 
 /// Seconds of a hold for which Meta names no end. If the restriction continues, Meta's next refusal
 /// renews the hold.
 const OPEN_END: u32 = 24 * 3_600;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct AccountChange<'a> {
-    event: Scalar<'a>,
-    restriction_info: Items<Restriction<'a>>,
-    ban_info: Lenient<Ban<'a>>,
-    message_template_name: Scalar<'a>,
-    current_limit: Scalar<'a>,
-    max_daily_conversations_per_business: Scalar<'a>,
-    /// What an alert is about.
-    entity_type: Scalar<'a>,
-    entity_id: Scalar<'a>,
-}
+meta_objects! {
+    pub(super) struct AccountChange<'a> {
+        event: Scalar<'a>,
+        restriction_info: Items<Restriction<'a>>,
+        ban_info: Lenient<Ban<'a>>,
+        message_template_name: Scalar<'a>,
+        current_limit: Scalar<'a>,
+        max_daily_conversations_per_business: Scalar<'a>,
+        /// What an alert is about.
+        entity_type: Scalar<'a>,
+        entity_id: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Restriction<'a> {
-    restriction_type: Scalar<'a>,
-    expiration: Scalar<'a>,
-}
+    struct Restriction<'a> {
+        restriction_type: Scalar<'a>,
+        expiration: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Ban<'a> {
-    waba_ban_state: Scalar<'a>,
+    struct Ban<'a> {
+        waba_ban_state: Scalar<'a>,
+    }
 }
 
 impl AccountChange<'_> {

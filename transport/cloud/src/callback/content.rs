@@ -7,7 +7,7 @@ use serde::Deserialize;
 use zajil_model::people::phone::Phone;
 use zajil_model::replies::inbound::{InboundMedia, Selected};
 
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 
 /// A JSON object whose text is in the field `body` or `text`.
 #[derive(Debug, Default, Deserialize)]
@@ -17,95 +17,75 @@ pub(super) struct Text<'a> {
     pub(super) body: Scalar<'a>,
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Media<'a> {
-    id: Scalar<'a>,
-    mime_type: Scalar<'a>,
-    pub(super) caption: Scalar<'a>,
-    filename: Scalar<'a>,
-    sha256: Scalar<'a>,
-}
+meta_objects! {
+    pub(super) struct Media<'a> {
+        id: Scalar<'a>,
+        mime_type: Scalar<'a>,
+        pub(super) caption: Scalar<'a>,
+        filename: Scalar<'a>,
+        sha256: Scalar<'a>,
+    }
 
-/// The selected button of a template.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct QuickReply<'a> {
-    payload: Scalar<'a>,
-    text: Scalar<'a>,
-}
+    /// The selected button of a template.
+    pub(super) struct QuickReply<'a> {
+        payload: Scalar<'a>,
+        text: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Interactive<'a> {
-    #[serde(alias = "list_reply")]
-    button_reply: Lenient<Choice<'a>>,
-    nfm_reply: Lenient<Form<'a>>,
-    /// Only an echo has one.
-    body: Lenient<Text<'a>>,
-}
+    pub(super) struct Interactive<'a> {
+        #[serde(alias = "list_reply")]
+        button_reply: Lenient<Choice<'a>>,
+        nfm_reply: Lenient<Form<'a>>,
+        /// Only an echo has one.
+        body: Lenient<Text<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Choice<'a> {
-    id: Scalar<'a>,
-    title: Scalar<'a>,
-}
+    struct Choice<'a> {
+        id: Scalar<'a>,
+        title: Scalar<'a>,
+    }
 
-/// Answers of a form, as JSON text.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Form<'a> {
-    response_json: Scalar<'a>,
-}
+    /// Answers of a form, as JSON text.
+    struct Form<'a> {
+        response_json: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Reaction<'a> {
-    pub(super) message_id: Scalar<'a>,
-    pub(super) emoji: Scalar<'a>,
-}
+    pub(super) struct Reaction<'a> {
+        pub(super) message_id: Scalar<'a>,
+        pub(super) emoji: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Location<'a> {
-    latitude: Scalar<'a>,
-    longitude: Scalar<'a>,
-    name: Scalar<'a>,
-    address: Scalar<'a>,
-}
+    pub(super) struct Location<'a> {
+        latitude: Scalar<'a>,
+        longitude: Scalar<'a>,
+        name: Scalar<'a>,
+        address: Scalar<'a>,
+    }
 
-/// A notice that a person has another phone number or user id.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct NewAddress<'a> {
-    pub(super) body: Scalar<'a>,
-    pub(super) wa_id: Scalar<'a>,
-    pub(super) user_id: Scalar<'a>,
-    pub(super) previous_user_id: Scalar<'a>,
-    pub(super) parent_user_id: Scalar<'a>,
-}
+    /// A notice that a person has another phone number or user id.
+    pub(super) struct NewAddress<'a> {
+        pub(super) body: Scalar<'a>,
+        pub(super) wa_id: Scalar<'a>,
+        pub(super) user_id: Scalar<'a>,
+        pub(super) previous_user_id: Scalar<'a>,
+        pub(super) parent_user_id: Scalar<'a>,
+    }
 
-/// A contact card.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Card<'a> {
-    name: Lenient<CardName<'a>>,
-    phones: Items<CardPhone<'a>>,
-    origin: Scalar<'a>,
-}
+    /// A contact card.
+    pub(super) struct Card<'a> {
+        name: Lenient<CardName<'a>>,
+        phones: Items<CardPhone<'a>>,
+        origin: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct CardName<'a> {
-    formatted_name: Scalar<'a>,
-}
+    struct CardName<'a> {
+        formatted_name: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct CardPhone<'a> {
-    phone: Scalar<'a>,
-    wa_id: Scalar<'a>,
+    struct CardPhone<'a> {
+        phone: Scalar<'a>,
+        wa_id: Scalar<'a>,
+    }
 }
 
 impl Media<'_> {

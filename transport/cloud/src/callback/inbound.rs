@@ -1,6 +1,5 @@
 //! Parses the items of a conversation in Meta's callbacks: inbound messages, echoes and calls.
 
-use serde::Deserialize;
 use serde_json::value::RawValue;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Phone;
@@ -11,62 +10,58 @@ use zajil_transport::TransportEvent;
 use super::content::{Card, Interactive, Location, Media, NewAddress, QuickReply, Reaction, Text};
 use super::post::time;
 use crate::contact::{Contacts, addresses};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::metrics::Skipped;
 
-/// A message. The field with its content is named after its type.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct InboundItem<'a> {
-    id: Scalar<'a>,
-    from: Scalar<'a>,
-    from_user_id: Scalar<'a>,
-    group_id: Scalar<'a>,
-    timestamp: Scalar<'a>,
-    #[serde(rename = "type")]
-    kind: Scalar<'a>,
-    context: Lenient<Context<'a>>,
-    text: Lenient<Text<'a>>,
-    #[serde(
-        borrow,
-        rename = "image",
-        alias = "video",
-        alias = "audio",
-        alias = "document",
-        alias = "sticker"
-    )]
-    media: Lenient<Media<'a>>,
-    button: Lenient<QuickReply<'a>>,
-    interactive: Lenient<Interactive<'a>>,
-    reaction: Lenient<Reaction<'a>>,
-    #[serde(alias = "revoke")]
-    edit: Lenient<Edit<'a>>,
-    location: Lenient<Location<'a>>,
-    contacts: Items<Card<'a>>,
-    order: Lenient<Text<'a>>,
-    system: Lenient<NewAddress<'a>>,
-    /// The recipient of an echo.
-    to: Scalar<'a>,
-    #[serde(alias = "recipient")]
-    to_user_id: Scalar<'a>,
-    /// In an echo under `standby`: the request with which the other app has sent the message.
-    message: Option<&'a RawValue>,
-    /// Who began a call.
-    direction: Scalar<'a>,
-}
+meta_objects! {
+    /// A message. The field with its content is named after its type.
+    pub(super) struct InboundItem<'a> {
+        id: Scalar<'a>,
+        from: Scalar<'a>,
+        from_user_id: Scalar<'a>,
+        group_id: Scalar<'a>,
+        timestamp: Scalar<'a>,
+        #[serde(rename = "type")]
+        kind: Scalar<'a>,
+        context: Lenient<Context<'a>>,
+        text: Lenient<Text<'a>>,
+        #[serde(
+            borrow,
+            rename = "image",
+            alias = "video",
+            alias = "audio",
+            alias = "document",
+            alias = "sticker"
+        )]
+        media: Lenient<Media<'a>>,
+        button: Lenient<QuickReply<'a>>,
+        interactive: Lenient<Interactive<'a>>,
+        reaction: Lenient<Reaction<'a>>,
+        #[serde(alias = "revoke")]
+        edit: Lenient<Edit<'a>>,
+        location: Lenient<Location<'a>>,
+        contacts: Items<Card<'a>>,
+        order: Lenient<Text<'a>>,
+        system: Lenient<NewAddress<'a>>,
+        /// The recipient of an echo.
+        to: Scalar<'a>,
+        #[serde(alias = "recipient")]
+        to_user_id: Scalar<'a>,
+        /// In an echo under `standby`: the request with which the other app has sent the message.
+        message: Option<&'a RawValue>,
+        /// Who began a call.
+        direction: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Context<'a> {
-    id: Scalar<'a>,
-}
+    struct Context<'a> {
+        id: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Edit<'a> {
-    original_message_id: Scalar<'a>,
-    /// The new content. It stays unparsed here, so that no post can nest messages without a limit.
-    message: Option<&'a RawValue>,
+    struct Edit<'a> {
+        original_message_id: Scalar<'a>,
+        /// The new content. It stays unparsed here, so that no post can nest messages without a limit.
+        message: Option<&'a RawValue>,
+    }
 }
 
 /// Returns the event of a call, which opens the window like a message. All callbacks about a call

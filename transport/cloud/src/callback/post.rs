@@ -19,7 +19,7 @@ use super::single_status;
 use super::status::Status;
 use super::warning;
 use crate::contact::{Contact, Contacts};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::metrics::{Skipped, UnreadNames};
 
 #[derive(Deserialize)]
@@ -49,28 +49,26 @@ struct Change<'a> {
     value: Option<&'a RawValue>,
 }
 
-/// A change about one number.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct NumberChange<'a> {
-    metadata: Lenient<Metadata<'a>>,
-    /// Takes the place of `metadata` in the handover of a conversation.
-    recipient: Lenient<Metadata<'a>>,
-    contacts: Items<Contact<'a>>,
-    messages: Lenient<Vec<&'a RawValue>>,
-    statuses: Items<Status<'a>>,
-    user_preferences: Items<PreferenceItem<'a>>,
-    calls: Items<InboundItem<'a>>,
-    /// Has the same content while another app or Meta's agent answers in the conversation.
-    standby: Option<&'a RawValue>,
-    /// What that app has sent, or what staff wrote in the WhatsApp Business app.
-    message_echoes: Lenient<Vec<&'a RawValue>>,
-}
+meta_objects! {
+    /// A change about one number.
+    struct NumberChange<'a> {
+        metadata: Lenient<Metadata<'a>>,
+        /// Takes the place of `metadata` in the handover of a conversation.
+        recipient: Lenient<Metadata<'a>>,
+        contacts: Items<Contact<'a>>,
+        messages: Lenient<Vec<&'a RawValue>>,
+        statuses: Items<Status<'a>>,
+        user_preferences: Items<PreferenceItem<'a>>,
+        calls: Items<InboundItem<'a>>,
+        /// Has the same content while another app or Meta's agent answers in the conversation.
+        standby: Option<&'a RawValue>,
+        /// What that app has sent, or what staff wrote in the WhatsApp Business app.
+        message_echoes: Lenient<Vec<&'a RawValue>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Metadata<'a> {
-    pub(super) phone_number_id: Scalar<'a>,
+    pub(super) struct Metadata<'a> {
+        pub(super) phone_number_id: Scalar<'a>,
+    }
 }
 
 /// Result of parsing a callback.

@@ -1,6 +1,5 @@
 //! Parses opt-outs from marketing messages in Meta's callbacks.
 
-use serde::Deserialize;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_transport::TransportEvent;
@@ -8,18 +7,18 @@ use zajil_transport::TransportEvent;
 use super::inbound::person;
 use super::post::time;
 use crate::contact::{Contact, addresses};
-use crate::json::{Items, Scalar};
+use crate::json::{Items, Scalar, meta_objects};
 use crate::metrics::UnreadNames;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct PreferenceItem<'a> {
-    wa_id: Scalar<'a>,
-    user_id: Scalar<'a>,
-    parent_user_id: Scalar<'a>,
-    category: Scalar<'a>,
-    value: Scalar<'a>,
-    timestamp: Scalar<'a>,
+meta_objects! {
+    pub(super) struct PreferenceItem<'a> {
+        wa_id: Scalar<'a>,
+        user_id: Scalar<'a>,
+        parent_user_id: Scalar<'a>,
+        category: Scalar<'a>,
+        value: Scalar<'a>,
+        timestamp: Scalar<'a>,
+    }
 }
 
 impl PreferenceItem<'_> {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde::Deserialize;
 use zajil_model::instance::hold::{Hold, HoldScope};
 use zajil_model::message::refusal::{ChannelError, Failure, Reason, Refusal};
 use zajil_model::message::wa_id::WaId;
@@ -16,50 +15,44 @@ use super::inbound::{call, person};
 use super::post::time;
 use crate::contact::{self, Contact};
 use crate::errors::{self, DROPPED, MARKETING_STOPPED};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::metrics::{Skipped, UnreadNames};
 use crate::outcome::ErrorData;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Status<'a> {
-    pub(super) id: Scalar<'a>,
-    status: Scalar<'a>,
-    pub(super) timestamp: Scalar<'a>,
-    biz_opaque_callback_data: Scalar<'a>,
-    recipient_id: Scalar<'a>,
-    recipient_user_id: Scalar<'a>,
-    recipient_parent_user_id: Scalar<'a>,
-    errors: Items<StatusError<'a>>,
-    pricing: Lenient<Pricing<'a>>,
-}
+meta_objects! {
+    pub(super) struct Status<'a> {
+        pub(super) id: Scalar<'a>,
+        status: Scalar<'a>,
+        pub(super) timestamp: Scalar<'a>,
+        biz_opaque_callback_data: Scalar<'a>,
+        recipient_id: Scalar<'a>,
+        recipient_user_id: Scalar<'a>,
+        recipient_parent_user_id: Scalar<'a>,
+        errors: Items<StatusError<'a>>,
+        pricing: Lenient<Pricing<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Pricing<'a> {
-    #[serde(rename = "type")]
-    kind: Scalar<'a>,
-    /// Deprecated. It decides only if there is no type.
-    billable: Lenient<bool>,
-    category: Scalar<'a>,
-    /// Meta adds it to `delivered` and `read` if the template has a maximum price.
-    cost: Option<Lenient<ReportedCost<'a>>>,
-}
+    struct Pricing<'a> {
+        #[serde(rename = "type")]
+        kind: Scalar<'a>,
+        /// Deprecated. It decides only if there is no type.
+        billable: Lenient<bool>,
+        category: Scalar<'a>,
+        /// Meta adds it to `delivered` and `read` if the template has a maximum price.
+        cost: Option<Lenient<ReportedCost<'a>>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct ReportedCost<'a> {
-    /// In whole units of the currency, such as dollars.
-    amount: Scalar<'a>,
-    currency: Scalar<'a>,
-}
+    struct ReportedCost<'a> {
+        /// In whole units of the currency, such as dollars.
+        amount: Scalar<'a>,
+        currency: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct StatusError<'a> {
-    code: Scalar<'a>,
-    title: Scalar<'a>,
-    error_data: Lenient<ErrorData<'a>>,
+    struct StatusError<'a> {
+        code: Scalar<'a>,
+        title: Scalar<'a>,
+        error_data: Lenient<ErrorData<'a>>,
+    }
 }
 
 /// Age up to which a failure says that Meta throttles or fails now.

@@ -3,14 +3,13 @@
 //! An API request contains the values either in `parameters` or, in Meta's own format, in
 //! `components`. Errors always name a value by its key in `parameters`.
 
-use serde::Deserialize;
 use zajil_model::channel_templates::check_value;
 use zajil_model::message::TemplateMessage;
 use zajil_model::message::limits::FieldErrors;
 use zajil_model::problem::{self, Problem};
 
 use super::at_most;
-use crate::json::Scalar;
+use crate::json::{Scalar, meta_objects};
 use crate::payload;
 
 const MAX_NAME: usize = 512;
@@ -21,32 +20,28 @@ const MAX_CODE: usize = 20;
 const MAX_LATITUDE: f64 = 90.0;
 const MAX_LONGITUDE: f64 = 180.0;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Component<'a> {
-    #[serde(rename = "type")]
-    kind: Scalar<'a>,
-    index: Scalar<'a>,
-    parameters: Vec<Parameter<'a>>,
-}
+meta_objects! {
+    struct Component<'a> {
+        #[serde(rename = "type")]
+        kind: Scalar<'a>,
+        index: Scalar<'a>,
+        parameters: Vec<Parameter<'a>>,
+    }
 
-/// A parameter. The field with its value is named after its type.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Parameter<'a> {
-    #[serde(rename = "type")]
-    kind: Scalar<'a>,
-    parameter_name: Scalar<'a>,
-    text: Scalar<'a>,
-    coupon_code: Scalar<'a>,
-    location: Option<Place<'a>>,
-}
+    /// A parameter. The field with its value is named after its type.
+    struct Parameter<'a> {
+        #[serde(rename = "type")]
+        kind: Scalar<'a>,
+        parameter_name: Scalar<'a>,
+        text: Scalar<'a>,
+        coupon_code: Scalar<'a>,
+        location: Option<Place<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Place<'a> {
-    latitude: Scalar<'a>,
-    longitude: Scalar<'a>,
+    struct Place<'a> {
+        latitude: Scalar<'a>,
+        longitude: Scalar<'a>,
+    }
 }
 
 pub(super) fn check(faults: &mut FieldErrors, template: &TemplateMessage) {

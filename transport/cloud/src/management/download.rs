@@ -11,14 +11,13 @@ use std::io;
 use futures_util::stream;
 use http::header::{AUTHORIZATION, USER_AGENT};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
-use serde::Deserialize;
 use zajil_egress::{Limits, Target};
 use zajil_transport::{ManagementError, MediaBytes};
 
 use super::get;
 use crate::fields::Access;
 use crate::graph::{MAX_ANSWER, TRANSFER_TIMEOUT, encoded, request, unexpected, unless_silent};
-use crate::json::Scalar;
+use crate::json::{Scalar, meta_objects};
 use crate::shared::Shared;
 
 /// Value of the header `User-Agent`. Meta refuses downloads without it.
@@ -27,11 +26,11 @@ const PROGRAM: &str = concat!("Zajil/", env!("CARGO_PKG_VERSION"));
 /// Endings of the hosts at which Meta keeps files.
 const FILE_HOSTS: [&str; 3] = [".fbsbx.com", ".fbcdn.net", ".whatsapp.net"];
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Address<'a> {
-    url: Scalar<'a>,
-    file_size: Scalar<'a>,
+meta_objects! {
+    struct Address<'a> {
+        url: Scalar<'a>,
+        file_size: Scalar<'a>,
+    }
 }
 
 pub(super) async fn download(

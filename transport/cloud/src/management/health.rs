@@ -12,7 +12,7 @@ use super::diagnosis::{bad, good};
 use super::get;
 use crate::fields::Access;
 use crate::graph::{Graph, MAX_ANSWER};
-use crate::json::{Items, Scalar};
+use crate::json::{Items, Scalar, meta_objects};
 
 const CHECK: &str = "health";
 
@@ -28,28 +28,24 @@ const UNPAID: Failure = Failure {
     code: 131_042,
 };
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-pub(super) struct Health<'a> {
-    can_send_message: Scalar<'a>,
-    entities: Items<Entity<'a>>,
-}
+meta_objects! {
+    pub(super) struct Health<'a> {
+        can_send_message: Scalar<'a>,
+        entities: Items<Entity<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Entity<'a> {
-    entity_type: Scalar<'a>,
-    can_send_message: Scalar<'a>,
-    errors: Items<Problem<'a>>,
-    additional_info: Items<Scalar<'a>>,
-}
+    struct Entity<'a> {
+        entity_type: Scalar<'a>,
+        can_send_message: Scalar<'a>,
+        errors: Items<Problem<'a>>,
+        additional_info: Items<Scalar<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Problem<'a> {
-    error_code: Scalar<'a>,
-    error_description: Scalar<'a>,
-    possible_solution: Scalar<'a>,
+    struct Problem<'a> {
+        error_code: Scalar<'a>,
+        error_description: Scalar<'a>,
+        possible_solution: Scalar<'a>,
+    }
 }
 
 /// From best to worst.

@@ -8,7 +8,7 @@ use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
 use super::health::Health;
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::token::Token;
 
 /// The last two are read only so that the check notices if Meta retires them.
@@ -16,21 +16,19 @@ pub(super) const FIELDS: &str = "status,platform_type,quality_rating,health_stat
                                  webhook_configuration,is_on_biz_app,\
                                  throughput,whatsapp_business_manager_messaging_limit";
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Number<'a> {
-    status: Scalar<'a>,
-    platform_type: Scalar<'a>,
-    quality_rating: Scalar<'a>,
-    health_status: Lenient<Health<'a>>,
-}
+meta_objects! {
+    struct Number<'a> {
+        status: Scalar<'a>,
+        platform_type: Scalar<'a>,
+        quality_rating: Scalar<'a>,
+        health_status: Lenient<Health<'a>>,
+    }
 
-/// The first page of the numbers of a business account. Few accounts have more than 20.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Numbers<'a> {
-    data: Items<Listed<'a>>,
-    paging: Value,
+    /// The first page of the numbers of a business account. Few accounts have more than 20.
+    struct Numbers<'a> {
+        data: Items<Listed<'a>>,
+        paging: Value,
+    }
 }
 
 #[derive(Debug, Deserialize)]

@@ -11,7 +11,7 @@ use super::diagnosis::{bad, good};
 use super::{get, post, refused};
 use crate::fields::Access;
 use crate::graph::{Graph, MAX_ANSWER, bearer, request};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::token::{self, Token};
 
 pub(super) const CHECK: &str = "webhook";
@@ -52,27 +52,23 @@ struct List<T> {
     data: Items<T>,
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct SubscribedApp<'a> {
-    whatsapp_business_api_data: Lenient<Named<'a>>,
-}
+meta_objects! {
+    struct SubscribedApp<'a> {
+        whatsapp_business_api_data: Lenient<Named<'a>>,
+    }
 
-/// An app or a field.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Named<'a> {
-    id: Scalar<'a>,
-    name: Scalar<'a>,
-}
+    /// An app or a field.
+    struct Named<'a> {
+        id: Scalar<'a>,
+        name: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Subscription<'a> {
-    object: Scalar<'a>,
-    callback_url: Scalar<'a>,
-    active: Lenient<bool>,
-    fields: Vec<Field<'a>>,
+    struct Subscription<'a> {
+        object: Scalar<'a>,
+        callback_url: Scalar<'a>,
+        active: Lenient<bool>,
+        fields: Vec<Field<'a>>,
+    }
 }
 
 /// Meta documents names, and returns objects.
@@ -83,18 +79,16 @@ enum Field<'a> {
     Object(#[serde(borrow)] Named<'a>),
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Number<'a> {
-    webhook_configuration: Lenient<Overrides<'a>>,
-    is_on_biz_app: Lenient<bool>,
-}
+meta_objects! {
+    struct Number<'a> {
+        webhook_configuration: Lenient<Overrides<'a>>,
+        is_on_biz_app: Lenient<bool>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Overrides<'a> {
-    phone_number: Scalar<'a>,
-    whatsapp_business_account: Scalar<'a>,
+    struct Overrides<'a> {
+        phone_number: Scalar<'a>,
+        whatsapp_business_account: Scalar<'a>,
+    }
 }
 
 /// Subscribes the app of the token to the business account, unless it is subscribed. To Meta, a

@@ -1,6 +1,5 @@
 //! Reads the message templates of a business account from Meta, page by page.
 
-use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use zajil_model::channel_templates::{
@@ -11,7 +10,7 @@ use zajil_transport::ManagementError;
 use super::get;
 use crate::fields::Access;
 use crate::graph::{Graph, encoded};
-use crate::json::{Items, Lenient, Scalar};
+use crate::json::{Items, Lenient, Scalar, meta_objects};
 use crate::profile::rating;
 
 const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score,\
@@ -29,46 +28,38 @@ const MAX_PAGES: usize = 32;
 /// Maximum size of a page in bytes. A template has less than 16 KiB, and most have 1.
 const MAX_PAGE_BYTES: usize = 4 << 20;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Page<'a> {
-    data: Items<Item<'a>>,
-    paging: Lenient<Paging<'a>>,
-}
+meta_objects! {
+    struct Page<'a> {
+        data: Items<Item<'a>>,
+        paging: Lenient<Paging<'a>>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Item<'a> {
-    name: Scalar<'a>,
-    language: Scalar<'a>,
-    category: Scalar<'a>,
-    correct_category: Scalar<'a>,
-    status: Scalar<'a>,
-    components: Option<&'a RawValue>,
-    id: Scalar<'a>,
-    rejected_reason: Scalar<'a>,
-    message_send_ttl_seconds: Scalar<'a>,
-    quality_score: Lenient<Quality<'a>>,
-    optimization_spec: Value,
-}
+    struct Item<'a> {
+        name: Scalar<'a>,
+        language: Scalar<'a>,
+        category: Scalar<'a>,
+        correct_category: Scalar<'a>,
+        status: Scalar<'a>,
+        components: Option<&'a RawValue>,
+        id: Scalar<'a>,
+        rejected_reason: Scalar<'a>,
+        message_send_ttl_seconds: Scalar<'a>,
+        quality_score: Lenient<Quality<'a>>,
+        optimization_spec: Value,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Quality<'a> {
-    score: Scalar<'a>,
-}
+    struct Quality<'a> {
+        score: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Paging<'a> {
-    cursors: Lenient<Cursors<'a>>,
-    next: Scalar<'a>,
-}
+    struct Paging<'a> {
+        cursors: Lenient<Cursors<'a>>,
+        next: Scalar<'a>,
+    }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Cursors<'a> {
-    after: Scalar<'a>,
+    struct Cursors<'a> {
+        after: Scalar<'a>,
+    }
 }
 
 /// Reads all templates, or those with this name.

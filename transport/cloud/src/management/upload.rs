@@ -6,14 +6,13 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{Method, Request};
-use serde::Deserialize;
 use zajil_model::message::MediaFile;
 use zajil_transport::{ManagementError, MediaBytes, UploadedMedia};
 
 use super::{change, refused};
 use crate::fields::Access;
 use crate::graph::{Graph, StreamedBody, encoded};
-use crate::json::Scalar;
+use crate::json::{Scalar, meta_objects};
 use crate::media_types;
 use crate::shared::Shared;
 
@@ -24,12 +23,12 @@ const LIFETIME: Duration = Duration::from_secs(29 * 86_400);
 /// Meta's error for files that it does not accept.
 const UPLOAD_ERROR: u32 = 131_053;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, bound = "'de: 'a")]
-struct Answer<'a> {
-    id: Scalar<'a>,
-    #[serde(rename = "h")]
-    handle: Scalar<'a>,
+meta_objects! {
+    struct Answer<'a> {
+        id: Scalar<'a>,
+        #[serde(rename = "h")]
+        handle: Scalar<'a>,
+    }
 }
 
 pub(super) async fn upload(

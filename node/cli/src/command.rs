@@ -66,7 +66,7 @@ pub struct SharedArgs<A: Subcommand> {
     pub action: A,
 }
 
-/// Sets each field of a request body whose value is `Some`, as in `given!(body, rate = &args.rate)`.
+/// Sets the fields of a request whose values are `Some`, as in `given!(body, rate = &args.rate)`.
 /// The other fields stay absent, because `null` would clear them.
 macro_rules! given {
     ($body:expr, $($field:ident = $value:expr),+ $(,)?) => {{

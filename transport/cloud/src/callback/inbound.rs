@@ -59,7 +59,8 @@ meta_objects! {
 
     struct Edit<'a> {
         original_message_id: Scalar<'a>,
-        /// The new content. It stays unparsed here, so that no post can nest messages without a limit.
+        /// The new content. It stays unparsed here, so that no post can nest messages without a
+        /// limit.
         message: Option<&'a RawValue>,
     }
 }

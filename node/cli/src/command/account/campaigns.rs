@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::json;
 use zajil_contract::accounts::{
     AccountSettings, AccountSettingsChange, GetAccount, Price, UpdateAccount,
 };
@@ -77,10 +76,10 @@ impl CampaignOptions {
     }
 
     fn rule_changes(&self) -> Fields<AccountSettingsChange> {
+        let language = self.list_language.as_ref();
         given!(
-            AccountSettingsChange::fields().given(self.list_language.as_ref(), |body, language| {
-                body.list_language(json!((language != NONE).then_some(language)))
-            }),
+            AccountSettingsChange::fields(),
+            list_language = language.map(|name| (name != NONE).then_some(name)),
             marketing_cap = self.marketing_cap,
             sending_hours = self.rules.sending_hours(),
             rate = &self.rules.rate,

@@ -129,10 +129,7 @@ impl Visit {
 
     /// The time of the API, which is the one that has stamped all that a page shows.
     pub(crate) fn now(&self) -> ApiTime {
-        self.session
-            .as_ref()
-            .map(|session| session.now)
-            .unwrap_or_default()
+        self.session.as_ref().map_or_default(|session| session.now)
     }
 
     pub(crate) fn theme(&self) -> &str {

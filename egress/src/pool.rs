@@ -101,11 +101,7 @@ impl<C: Connect> Pool<C> {
                 .ok_or_else(|| C::broken(uri, false))?
                 .clone(),
         };
-        *request.uri_mut() = uri
-            .path_and_query()
-            .cloned()
-            .map(Uri::from)
-            .unwrap_or_default();
+        *request.uri_mut() = uri.path_and_query().cloned().map_or_default(Uri::from);
         loop {
             let (mut connection, is_reused) = match self.take(&origin) {
                 Some(connection) => (connection, true),

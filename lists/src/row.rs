@@ -165,8 +165,7 @@ impl Serialize for Row {
             flagged: self
                 .content
                 .as_ref()
-                .map(|row| row.flagged.clone())
-                .unwrap_or_default(),
+                .map_or_default(|row| row.flagged.clone()),
         };
         members.serialize_entry(SOURCE_MEMBER, &source)?;
         members.end()

@@ -27,7 +27,7 @@ const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// Interval between sweeps of the rows that have a lifetime. Most of them are deleted by day.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
+const SWEEP_INTERVAL: Duration = Duration::from_hours(6);
 
 /// Interval between checks for a jump of the clock, so that the warning comes soon. Retention also
 /// checks before each run.

@@ -102,10 +102,7 @@ fn filter(level: &str, access: bool) -> EnvFilter {
 }
 
 fn log_panic(panic: &PanicHookInfo<'_>) {
-    let at = panic
-        .location()
-        .map(ToString::to_string)
-        .unwrap_or_default();
+    let at = panic.location().map_or_default(ToString::to_string);
     let what = panic.payload_as_str().unwrap_or("no text");
     tracing::error!(at, what, "a task panicked");
 }

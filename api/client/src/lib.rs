@@ -98,7 +98,7 @@ impl<R: Route> From<Call<R>> for Outgoing {
             route: R::INFO,
             target,
             content_type: json.is_some().then(|| Content::JSON.to_owned()),
-            body: json.map(Body::from).unwrap_or_default(),
+            body: json.map_or_default(Body::from),
         }
     }
 }

@@ -140,7 +140,7 @@ pub struct OptOutData {
 impl OptOutData {
     pub fn new(recipient: Option<&Address>, scope: OptOutScope) -> Self {
         Self {
-            recipient: recipient.map(Address::to_string).unwrap_or_default(),
+            recipient: recipient.map_or_default(Address::to_string),
             scope: scope.into(),
         }
     }

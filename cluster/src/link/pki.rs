@@ -27,7 +27,7 @@ use super::tls::host;
 
 /// A certificate is valid from this long before its creation. Otherwise, a node whose clock is
 /// behind would reject a new certificate.
-const BEGINS_BEFORE: Duration = Duration::from_secs(24 * 3_600);
+const BEGINS_BEFORE: Duration = Duration::from_hours(24);
 
 const GOSSIP_KEY: usize = 32;
 

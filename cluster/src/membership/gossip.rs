@@ -59,7 +59,7 @@ const MAX_INTERVAL: Duration = Duration::from_secs(5);
 const INTERVAL_CACHE_CAPACITY: usize = 200;
 
 /// How long dead nodes and deleted values are remembered: longer than any restart takes.
-const GRACE: Duration = Duration::from_secs(15 * 60);
+const GRACE: Duration = Duration::from_mins(15);
 
 #[derive(Debug)]
 pub struct GossipPorts {

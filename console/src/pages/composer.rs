@@ -143,11 +143,7 @@ impl Composer {
     }
 
     pub(crate) fn variable_label(&self, visit: &Visit, name: &str) -> String {
-        let shown = self
-            .template
-            .as_ref()
-            .map(templates::preview)
-            .unwrap_or_default();
+        let shown = self.template.as_ref().map_or_default(templates::preview);
         let index = name
             .strip_prefix("button.")
             .and_then(|index| index.parse::<usize>().ok());
@@ -184,7 +180,7 @@ impl Composer {
             field = field.option(&label, format!("{label} · {status}"));
         }
         let chosen = self.template.as_ref().or(self.stopped.as_deref());
-        field.value(chosen.map(templates::label).unwrap_or_default())
+        field.value(chosen.map_or_default(templates::label))
     }
 
     pub(crate) fn takes_file(&self) -> bool {
@@ -242,7 +238,7 @@ impl Composer {
             .translations
             .iter()
             .find(|it| *it.language == *language);
-        let mut preview = found.map(templates::preview).unwrap_or_default();
+        let mut preview = found.map_or_default(templates::preview);
         if let Some(file) = &self.file {
             preview.attach(file);
         }

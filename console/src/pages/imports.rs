@@ -231,7 +231,7 @@ fn choice<'v>(visit: &'v Visit, name: &str) -> Option<&'v str> {
 
 /// The columns for which the form has a checkbox.
 fn offered_columns(visit: &Visit) -> Vec<&str> {
-    choice(visit, "offered").map_or_else(Vec::new, |_| visit.form.all("offered"))
+    choice(visit, "offered").map_or_default(|_| visit.form.all("offered"))
 }
 
 fn skipped_columns(visit: &Visit) -> Vec<&str> {

@@ -97,7 +97,7 @@ pub(crate) async fn delete(visit: &Visit) -> Outcome {
 /// Empty if there is no such number.
 pub(crate) async fn transport_of(visit: &Visit, name: &str) -> Result<String, Failure> {
     let number = visit.api().find(GetInstance::call(name)).await?;
-    Ok(number.map(|number| number.transport).unwrap_or_default())
+    Ok(number.map_or_default(|number| number.transport))
 }
 
 /// Returns the channel of the number of a message. If that number is deleted, its name may belong

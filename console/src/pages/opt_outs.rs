@@ -45,7 +45,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
             let call = GetPerson::call(address).country(visit.form.optional("country"));
             let person = visit.api().find(call.per_page(1)).await?;
             let is_unreadable = person.is_none();
-            let rows = person.map(|person| person.opt_outs).unwrap_or_default();
+            let rows = person.map_or_default(|person| person.opt_outs);
             (
                 Page {
                     rows,

@@ -170,5 +170,5 @@ pub(crate) fn is_open_on(window: &SendingWindow, day: &str) -> bool {
 }
 
 fn number_or_empty(number: Option<f64>) -> String {
-    number.map(|number| number.to_string()).unwrap_or_default()
+    number.map_or_default(|number| number.to_string())
 }

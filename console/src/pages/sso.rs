@@ -80,9 +80,7 @@ pub(super) fn demand_new_login(visit: &Visit, response: Response) -> Outcome {
 impl Visit {
     pub(crate) fn sign_in_methods(&self) -> SignInMethods {
         let session = self.session.as_ref();
-        session
-            .map(|session| session.sign_in_methods)
-            .unwrap_or_default()
+        session.map_or_default(|session| session.sign_in_methods)
     }
 
     /// The link begins with the public origin, because the callback needs the cookie there.

@@ -75,7 +75,7 @@ impl Field {
     /// A whole number that may be absent.
     pub(crate) fn count(self, count: Option<&u64>) -> Self {
         self.kind("code")
-            .value(count.map(u64::to_string).unwrap_or_default())
+            .value(count.map_or_default(u64::to_string))
     }
 
     /// Says how much the operator allows, if the account has such a limit.

@@ -35,13 +35,12 @@ impl Visit {
 
     /// The value of an input of the type `datetime-local`.
     pub(crate) fn time_input(&self, at: &Option<ApiTime>) -> String {
-        at.map(|at| {
+        at.map_or_default(|at| {
             self.zone
                 .to_datetime(at.into())
                 .strftime("%Y-%m-%dT%H:%M")
                 .to_string()
         })
-        .unwrap_or_default()
     }
 
     /// Reads such an input. What is no time stays text, so that the API refuses it.

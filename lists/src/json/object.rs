@@ -99,7 +99,7 @@ impl Object {
 fn answers_in(name: &str, value: &RawValue) -> Vec<(String, String)> {
     let json = Some(value.get()).filter(|json| json.starts_with(['{', '[']) && json.contains('{'));
     let object = json.and_then(|json| serde_json::from_str(json).ok());
-    object.map_or_else(Vec::new, |object| nested_answers(name, &object))
+    object.map_or_default(|object| nested_answers(name, &object))
 }
 
 /// Reads a member without a documented name as a variable, because exports write their columns as

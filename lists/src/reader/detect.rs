@@ -84,7 +84,7 @@ impl ListReader {
         let recipient = recipient_member(first.as_ref(), requested)?;
         let name = recipient.name.clone();
         let row = first.and_then(|object| object.into_content(&name).ok());
-        let variables = row.map(|row| row.variables).unwrap_or_default();
+        let variables = row.map_or_default(|row| row.variables);
         let array = head.rest().trim_start().starts_with('[');
         self.summary = Some(Summary {
             format: if array {
@@ -150,12 +150,12 @@ fn recipient_member(
     first: Option<&Object>,
     requested: Option<&str>,
 ) -> Result<RecipientColumn, ListError> {
-    let names = first.map(Object::names).unwrap_or_default();
+    let names = first.map_or_default(Object::names);
     let documented = RecipientColumn::new("recipient", ColumnReason::Documented);
     if requested.is_none() && names.contains(&documented.name) {
         return Ok(documented);
     }
-    let cells = first.map(Object::texts).unwrap_or_default();
+    let cells = first.map_or_default(Object::texts);
     match RecipientColumn::find(&names, &[HeadRow { line: 1, cells }], requested) {
         Ok((_, column)) => Ok(column),
         Err(error @ ListError::SeveralRecipientColumns { .. }) => Err(error),

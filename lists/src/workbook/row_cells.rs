@@ -64,11 +64,7 @@ impl RowCells {
     }
 
     pub(super) fn take(&mut self, column: usize) -> Cell {
-        let cell = self
-            .cells
-            .get_mut(column)
-            .map(std::mem::take)
-            .unwrap_or_default();
+        let cell = self.cells.get_mut(column).map_or_default(std::mem::take);
         self.bytes -= cell.text.len();
         cell
     }

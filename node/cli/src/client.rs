@@ -47,7 +47,7 @@ const RESPONSE_DELAY: Duration = Duration::from_secs(30);
 const UPLOAD_RATE: u64 = 32 << 10;
 
 /// Time limit for routes that have none on the node: a backup of a full disk takes hours.
-const LONG_TIMEOUT: Duration = Duration::from_secs(12 * 3_600);
+const LONG_TIMEOUT: Duration = Duration::from_hours(12);
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const QUOTA: HeaderName = HeaderName::from_static("x-ratelimit-limit");
@@ -101,11 +101,7 @@ impl NodeClient {
             operations,
             request_timeout: config.request_timeout + RESPONSE_DELAY,
             auth: ClientAuth::Nobody,
-            account: target
-                .account
-                .clone()
-                .map(OnceLock::from)
-                .unwrap_or_default(),
+            account: target.account.clone().map_or_default(OnceLock::from),
             missing,
             changes: Changes::default(),
             quota: Arc::default(),

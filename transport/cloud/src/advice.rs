@@ -10,7 +10,7 @@ use crate::errors::{self, CALL_LIMITS, DROPPED, INVALID_TOKEN, MAINTENANCE, MARK
 
 /// The wait that Meta asks for after 131049. An earlier attempt can block the person for longer.
 /// From March 2027, Meta reports a part of these failures as 131066, so the wait applies to both.
-const DECLINED_WAIT: Duration = Duration::from_secs(24 * 3_600);
+const DECLINED_WAIT: Duration = Duration::from_hours(24);
 
 /// Meta names a recipient in these refusals, but they apply to a whole list.
 const CLOSED_COUNTRY: u32 = 130_497;

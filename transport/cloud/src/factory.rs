@@ -42,7 +42,7 @@ pub const KIND: TransportKind = TransportKind::new("cloud");
 const DEFAULT_RATE: f64 = 80.0;
 
 /// A business may send a person free-form messages for this time after the person's last message.
-const REPLY_WINDOW: Duration = Duration::from_secs(24 * 3_600);
+const REPLY_WINDOW: Duration = Duration::from_hours(24);
 
 /// Maximum number of concurrent requests of all instances. Each uses a socket. The limit leaves
 /// sockets for the store and the API of Zajil, even if Meta does not respond.

@@ -141,7 +141,7 @@ async fn exchange(
     let reply = Reply {
         status: head.status,
         headers: head.headers,
-        body: body.map(|all| all.to_bytes()).unwrap_or_default(),
+        body: body.map_or_default(|all| all.to_bytes()),
     };
     if let Some(tap) = tap {
         tap.record(&reply);

@@ -139,10 +139,7 @@ impl Network {
             return Ok(url.parse()?);
         };
         let uri: Uri = url.parse()?;
-        let query = uri
-            .query()
-            .map(|query| format!("?{query}"))
-            .unwrap_or_default();
+        let query = uri.query().map_or_default(|query| format!("?{query}"));
         Ok(format!("http://{address}{}{query}", uri.path()).parse()?)
     }
 }

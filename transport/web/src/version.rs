@@ -20,10 +20,10 @@ const BUILT_IN: Version = Version {
 };
 
 /// A version lasts about two months, so many fetches may fail.
-const FETCH_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+const FETCH_INTERVAL: Duration = Duration::from_hours(24);
 
 /// Applies after a failed fetch, and while sessions need a new version.
-const URGENT_FETCH_INTERVAL: Duration = Duration::from_secs(15 * 60);
+const URGENT_FETCH_INTERVAL: Duration = Duration::from_mins(15);
 
 /// Exact enough for the metric of an age in days.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);

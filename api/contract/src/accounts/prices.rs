@@ -195,9 +195,7 @@ impl PriceChange {
     }
 
     pub fn applied_to(&self, prices: Option<PriceList>) -> Option<PriceList> {
-        let (currency, mut rates) = prices
-            .map(|all| (all.currency, all.rates))
-            .unwrap_or_default();
+        let (currency, mut rates) = prices.map_or_default(|all| (all.currency, all.rates));
         if self.currency.as_ref().is_some_and(|new| *new != currency) {
             rates.clear();
         }

@@ -138,7 +138,7 @@ pub struct PossibleOptOutData {
 impl PossibleOptOutData {
     pub fn new(recipient: Option<&Address>, message: Option<MessageId>) -> Self {
         Self {
-            recipient: recipient.map(Address::to_string).unwrap_or_default(),
+            recipient: recipient.map_or_default(Address::to_string),
             message_id: message.map(MessageId::get),
         }
     }

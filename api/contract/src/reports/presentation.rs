@@ -22,7 +22,7 @@ impl TableRow {
     fn new(name: String, id: Option<u64>, figures: &ReportFigures) -> Self {
         Self {
             name,
-            id: id.map(|id| id.to_string()).unwrap_or_default(),
+            id: id.map_or_default(|id| id.to_string()),
             figures: figures.clone(),
         }
     }

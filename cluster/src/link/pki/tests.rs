@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use super::super::tls::{CredentialFiles, Credentials, CredentialsError, PeerCertificateError};
 use super::*;
 
-const DAY: Duration = Duration::from_secs(24 * 3_600);
+const DAY: Duration = Duration::from_hours(24);
 
 fn now() -> Timestamp {
     Timestamp::from_seconds(1_800_000_000)

@@ -7,7 +7,7 @@ use super::super::tls::{CredentialFiles, Credentials, PeerCertificateError};
 use super::*;
 use crate::testing::now;
 
-const DAY: Duration = Duration::from_secs(24 * 3_600);
+const DAY: Duration = Duration::from_hours(24);
 
 /// Creates the keys of three nodes in a temporary folder.
 fn keys() -> tempfile::TempDir {

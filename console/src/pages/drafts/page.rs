@@ -205,8 +205,7 @@ impl StepPage<'_> {
     /// Changes with the file, so that a script drops the choices for the earlier one.
     fn file_key(&self) -> String {
         let list = self.plan.draft.list.as_ref();
-        list.map(|list| list.expires_at.to_string())
-            .unwrap_or_default()
+        list.map_or_default(|list| list.expires_at.to_string())
     }
 
     fn version(&self) -> &str {

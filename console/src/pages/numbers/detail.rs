@@ -104,7 +104,7 @@ impl NumberPage<'_> {
 
     fn daily_cap(&self) -> String {
         let cap = self.number.pacing.daily_cap;
-        cap.map(|cap| cap.to_string()).unwrap_or_default()
+        cap.map_or_default(|cap| cap.to_string())
     }
 
     /// Without `api.public_url`, the API knows only the path.

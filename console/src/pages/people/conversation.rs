@@ -87,7 +87,7 @@ impl<'a> Conversation<'a> {
             reply = visit.list_replies(call.per_page(1)).await?.data.pop();
         }
         let newest = person.messages.iter().max_by_key(|line| line.arrival());
-        let last_seen_id = newest.map(|line| line.id.to_string()).unwrap_or_default();
+        let last_seen_id = newest.map_or_default(|line| line.id.to_string());
         let (mut open_windows, all) = (OpenWindow::all(&person, &channels), person.messages.len());
         // The answer belongs to the number that got the question, even after a tap on another one.
         let is_question = |line: &&PersonMessage| reply.as_ref().is_some_and(|it| it.id == line.id);

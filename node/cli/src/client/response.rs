@@ -227,7 +227,7 @@ pub fn with_options(text: &str) -> String {
 
 fn describe(failure: &envelope::Failure) -> String {
     let (message, code) = (&failure.message, &failure.error_code);
-    match &failure.errors.as_ref().map(sentences).unwrap_or_default()[..] {
+    match &failure.errors.as_ref().map_or_default(sentences)[..] {
         [] => format!("{message} ({code})"),
         [only] => format!("{only} ({code})"),
         all => {

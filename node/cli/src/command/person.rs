@@ -210,7 +210,7 @@ fn describe(person: PersonDetail) -> String {
         ""
     };
     let moved = person.moved_to.as_ref();
-    let moved = moved.map_or_else(String::new, |new| format!("moved to   {}\n", shown(new)));
+    let moved = moved.map_or_default(|new| format!("moved to   {}\n", shown(new)));
     let windows = joined(person.windows.iter().map(window).collect());
     let messages = match &oldest_first(person.messages)[..] {
         [] => "no messages\n".to_owned(),

@@ -17,7 +17,7 @@ pub fn shown(value: &(impl Serialize + ?Sized)) -> String {
 /// Formats a time with its distance from now, and nothing for `None`.
 pub fn shown_time(time: impl Into<Option<ApiTime>>) -> String {
     let shown = |time| relative_time(time, SystemClock::new().now());
-    time.into().map(shown).unwrap_or_default()
+    time.into().map_or_default(shown)
 }
 
 /// Formats a time of the API for people, with its distance from now.

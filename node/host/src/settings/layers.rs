@@ -64,9 +64,7 @@ pub enum ConfigError {
 }
 
 fn hint(closest_key: &Option<&'static str>) -> String {
-    closest_key
-        .map(|key| format!("; did you mean {key}?"))
-        .unwrap_or_default()
+    closest_key.map_or_default(|key| format!("; did you mean {key}?"))
 }
 
 #[derive(Clone, Debug)]

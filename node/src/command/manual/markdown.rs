@@ -26,7 +26,7 @@ pub(super) fn page(root: &Command) -> String {
     let mut page = Vec::from_iter(INTRODUCTION.trim_end().split("\n\n").map(paragraph));
     let links = visible(root).map(|command| {
         let (name, about) = (command.get_name(), command.get_about());
-        let about = about.map(ToString::to_string).unwrap_or_default();
+        let about = about.map_or_default(ToString::to_string);
         item(&format!("[`{name}`](#zajil-{name})"), &about)
     });
     page.push(lines(links));
@@ -59,7 +59,7 @@ fn describe(command: &Command, parent: &str, page: &mut Vec<String>) {
     let level = if parent == "zajil" { "##" } else { "###" };
     page.push(format!("{level} {name}"));
     let about = command.get_long_about().or_else(|| command.get_about());
-    let about = about.map(ToString::to_string).unwrap_or_default();
+    let about = about.map_or_default(ToString::to_string);
     page.extend(about.split("\n\n").map(|text| wrapped(&sentence(text), "")));
     let is_own = |argument: &&Arg| !argument.is_global_set() && !argument.is_hide_set();
     let arguments = Vec::from_iter(command.get_arguments().filter(is_own));
@@ -80,7 +80,7 @@ fn describe(command: &Command, parent: &str, page: &mut Vec<String>) {
 fn argument(argument: &Arg) -> String {
     let takes_value = argument.get_action().takes_values();
     let names = argument.get_value_names().unwrap_or_default();
-    let value = names.first().map(ToString::to_string).unwrap_or_default();
+    let value = names.first().map_or_default(ToString::to_string);
     let spelling = match argument.get_long() {
         None => value,
         Some(long) if argument.is_require_equals_set() => format!("--{long}[={value}]"),
@@ -88,7 +88,7 @@ fn argument(argument: &Arg) -> String {
         Some(long) => format!("--{long}"),
     };
     let help = argument.get_long_help().or_else(|| argument.get_help());
-    let mut text = vec![sentence(&help.map(ToString::to_string).unwrap_or_default())];
+    let mut text = vec![sentence(&help.map_or_default(ToString::to_string))];
     let choices = argument.get_possible_values();
     if takes_value && !choices.is_empty() {
         let choices = choices.iter().map(|choice| match choice.get_help() {

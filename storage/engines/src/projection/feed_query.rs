@@ -15,7 +15,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns a cursor above all items of a stream.
     pub(crate) fn feed_end(&self, key: FeedKey) -> Cursor {
         let feed_range = self.state.read().feed_ranges.get(&key).copied();
-        feed_range.map(|range| range.end).unwrap_or_default()
+        feed_range.map_or_default(|range| range.end)
     }
 
     /// Returns the account of each stream that has or had items.
@@ -66,7 +66,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             within: 0,
         };
         let start = from.unwrap_or_default().max(begins);
-        let end = feed_range.map(|range| range.end).unwrap_or_default();
+        let end = feed_range.map_or_default(|range| range.end);
         let mut changes: Vec<FeedEntry> = Vec::new();
         let mut is_stored = start < end;
         let sources = [state.frozen_feed.get(&key), state.feed.get(&key)];

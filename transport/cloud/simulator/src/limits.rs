@@ -12,7 +12,7 @@ use crate::messages::Person;
 use crate::script::Limits;
 
 /// Time for which an inbound message allows free-form replies, and period of `people_a_day`.
-const DAY: Duration = Duration::from_secs(24 * 3_600);
+const DAY: Duration = Duration::from_hours(24);
 
 /// Maximum number of people that each limit remembers, in 24 MB. The limit for messages to one
 /// person needs far less: it remembers each message for 6 s by default. So at 1,500 messages per

@@ -15,7 +15,7 @@ const SHARED_RATE: u32 = 20;
 
 /// Meta's limit for attempts to register a number.
 const MAX_REGISTRATIONS: usize = 10;
-const REGISTRATION_PERIOD: Duration = Duration::from_secs(72 * 3_600);
+const REGISTRATION_PERIOD: Duration = Duration::from_hours(72);
 
 /// Applies to all numbers.
 #[derive(Clone, Debug, Deserialize)]

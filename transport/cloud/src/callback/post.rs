@@ -149,10 +149,7 @@ impl Read {
             Some(number) if change.is_empty() => {
                 self.add(account, Some(number), Vec::new());
                 let code = parsed()["errors"][0]["code"].as_u64();
-                unread.count(
-                    field,
-                    &code.map(|code| code.to_string()).unwrap_or_default(),
-                );
+                unread.count(field, &code.map_or_default(|code| code.to_string()));
             }
             Some(number) => {
                 self.number_change(account, number, &change, Origin::Direct, unread);

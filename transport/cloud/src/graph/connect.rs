@@ -89,7 +89,7 @@ impl Connect for Connector {
 
 /// Returns the public authorities, and those in the file.
 fn authorities(file: Option<&Path>) -> Result<RootCertStore, ConfigError> {
-    let path = file.map(Path::to_owned).unwrap_or_default();
+    let path = file.map_or_default(Path::to_owned);
     zajil_egress::authorities(file).map_err(|reason| ConfigError::Authorities(path, reason))
 }
 

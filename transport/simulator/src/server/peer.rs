@@ -57,11 +57,7 @@ impl EventOutbox {
     }
 
     fn take(&self) -> Vec<(u32, EventBatch)> {
-        self.batches
-            .lock()
-            .as_mut()
-            .map(mem::take)
-            .unwrap_or_default()
+        self.batches.lock().as_mut().map_or_default(mem::take)
     }
 }
 

@@ -38,9 +38,7 @@ impl NodeExt for Node {
     }
 
     fn nodes_in(&self, tag: &str) -> &[Node] {
-        self.get_optional_child(tag)
-            .map(Self::nodes)
-            .unwrap_or_default()
+        self.get_optional_child(tag).map_or_default(Self::nodes)
     }
 
     fn copied(&self, attribute: &'static str) -> Option<(&'static str, NodeValue)> {

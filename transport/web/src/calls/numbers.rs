@@ -15,7 +15,7 @@ use crate::connection::Connection;
 use crate::person::{Person, jid_of_phone};
 use crate::store::{Store, Table};
 
-const DAY: Duration = Duration::from_secs(24 * 3_600);
+const DAY: Duration = Duration::from_hours(24);
 
 const LOOKUPS: &str = "lookups";
 

@@ -25,7 +25,7 @@ use crate::outbound::Outcome;
 use crate::store::Table;
 
 /// WhatsApp does not say how long it keeps a file, and recipients may fetch it weeks later.
-const REUSED_FOR: Duration = Duration::from_secs(24 * 3_600);
+const REUSED_FOR: Duration = Duration::from_hours(24);
 
 /// The answer has two URLs.
 const LIMITS: Limits = Limits {

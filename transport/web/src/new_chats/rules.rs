@@ -18,7 +18,7 @@ pub(crate) const LOCKED: u32 = 463;
 pub(crate) const QUOTA_USED: u32 = 475;
 
 /// Applies where the server names no end. Each further refusal counts against the number.
-pub(crate) const DEFAULT_HOLD: Duration = Duration::from_secs(24 * 3_600);
+pub(crate) const DEFAULT_HOLD: Duration = Duration::from_hours(24);
 
 /// A lock that is active after its end, by the clock of this node, is about to end.
 const OVERDUE_HOLD: Duration = Duration::from_secs(60);

@@ -14,11 +14,11 @@ const FIRST_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// Apply if WhatsApp names no wait. They are long, because it may ban a client that insists.
-const FIRST_RATE_WAIT: Duration = Duration::from_secs(5 * 60);
+const FIRST_RATE_WAIT: Duration = Duration::from_mins(5);
 const MAX_RATE_WAIT: Duration = Duration::from_secs(3_600);
 
 /// A rate limit that comes this long after the last wait has another cause.
-const RATE_MEMORY: Duration = Duration::from_secs(6 * 3_600);
+const RATE_MEMORY: Duration = Duration::from_hours(6);
 
 /// Connections in a row that WhatsApp may end with a short wait. Then the long ones apply.
 const MAX_SHORT_WAITS: u32 = 3;

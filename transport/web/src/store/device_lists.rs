@@ -41,7 +41,7 @@ impl Store {
         let _changing = self.common.changing.lock().await;
         let Changes { count, hashes } = self.device_changes().await?;
         let hash = hash.and_then(parse_contact_notification_hash);
-        let mut hashes = hash.map_or_else(Vec::new, |hash| [&hash[..], &hashes.0].concat());
+        let mut hashes = hash.map_or_default(|hash| [&hash[..], &hashes.0].concat());
         hashes.truncate(KEPT_HASHES * HASH_BYTES);
         self.put(
             Table::DeviceChanges,

@@ -47,7 +47,7 @@ impl Store {
             let link = self
                 .link(Table::UnreportedLinks, &position.to_string())
                 .await?;
-            people.push(link.map(person_of).unwrap_or_default());
+            people.push(link.map_or_default(person_of));
         }
         Ok(people)
     }

@@ -251,7 +251,7 @@ fn waiting(waiting: &BatchWait) -> String {
 }
 
 fn in_language(language: Option<&str>) -> String {
-    language.map_or_else(String::new, |code| format!(" in {}", shown(&code)))
+    language.map_or_default(|code| format!(" in {}", shown(&code)))
 }
 
 /// Returns the faults of an instance that the wait of its rows does not name.

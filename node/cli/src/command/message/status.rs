@@ -72,7 +72,7 @@ fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
         ("read", shown_time(message.read_at)),
         ("failed", shown_time(message.failed_at)),
         ("billed as", shown(&cost.map(|cost| &cost.category))),
-        ("cost", cost.map(shown_amount).unwrap_or_default()),
+        ("cost", cost.map_or_default(shown_amount)),
         (
             "waiting for",
             shown(&detail.map(|detail| &detail.waiting_for)),

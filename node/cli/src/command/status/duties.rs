@@ -15,7 +15,7 @@ const COLUMNS: &[Column<DutyReport>] = columns! { |duty|
     "last error" => {
         let time = shown_time(duty.last_error_at);
         let error = duty.last_error.as_ref();
-        error.map_or_else(String::new, |error| format!("{time}: {}", shown(error)))
+        error.map_or_default(|error| format!("{time}: {}", shown(error)))
     },
 };
 

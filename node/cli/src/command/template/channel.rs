@@ -251,10 +251,7 @@ fn text(template: &ListedChannelTemplate) -> String {
     let parts = &template.components;
     let mut fields = output::fields(template, LIST_COLUMNS);
     for (title, kind) in [("header", Header), ("text", Body), ("footer", Footer)] {
-        fields.push((
-            title,
-            shown(&parts.find(kind).map(describe).unwrap_or_default()),
-        ));
+        fields.push((title, shown(&parts.find(kind).map_or_default(describe))));
     }
     let buttons = Vec::from_iter(parts.buttons().map(describe_button));
     fields.push(("buttons", shown(&buttons.join(" | "))));

@@ -26,7 +26,7 @@ impl FeedSource for TestShard {
     }
 
     fn feed_end(&self, _: FeedKey) -> Cursor {
-        self.item.map(Cursor::behind).unwrap_or_default()
+        self.item.map_or_default(Cursor::behind)
     }
 
     async fn extend_log(&self) -> Result<(), StoreError> {

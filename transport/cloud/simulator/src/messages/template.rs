@@ -171,7 +171,7 @@ fn has_text(parameter: &Value) -> bool {
 
 fn components(content: &Value) -> &[Value] {
     let components = content["components"].as_array();
-    components.map(Vec::as_slice).unwrap_or_default()
+    components.map_or_default(Vec::as_slice)
 }
 
 fn component<'a>(content: &'a Value, kind: &str) -> Option<&'a Value> {
@@ -184,7 +184,7 @@ fn component<'a>(content: &'a Value, kind: &str) -> Option<&'a Value> {
 
 fn parameters(component: Option<&Value>) -> &[Value] {
     let parameters = component.and_then(|part| part["parameters"].as_array());
-    parameters.map(Vec::as_slice).unwrap_or_default()
+    parameters.map_or_default(Vec::as_slice)
 }
 
 /// Returns the distinct names between double braces.

@@ -123,8 +123,7 @@ fn start(detail: &BatchDetail) -> Option<String> {
     };
     let end = batch
         .end_at
-        .map(|end| format!(", before its end at {}", shown_time(end)))
-        .unwrap_or_default();
+        .map_or_default(|end| format!(", before its end at {}", shown_time(end)));
     Some(format!("{when}{end}: zajil campaign {verb} {}\n", batch.id))
 }
 

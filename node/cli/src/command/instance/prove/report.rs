@@ -84,7 +84,7 @@ impl Report {
 
     pub(super) fn verdict(&self, assumption: Assumption) -> AssumptionState {
         let finding = self.assumptions.get(&assumption);
-        finding.map(|finding| finding.result).unwrap_or_default()
+        finding.map_or_default(|finding| finding.result)
     }
 
     pub(super) fn count(&self, verdict: AssumptionState) -> usize {

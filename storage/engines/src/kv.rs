@@ -139,3 +139,12 @@ pub(crate) trait Kv: Send + Sync + fmt::Debug + 'static {
 
     fn drop_period(&self, period: u32) -> Result<(), StoreError>;
 }
+
+/// Tells a scan whether to go on.
+pub(crate) const fn continue_if(wants_more: bool) -> ControlFlow<()> {
+    if wants_more {
+        ControlFlow::Continue(())
+    } else {
+        ControlFlow::Break(())
+    }
+}

@@ -20,6 +20,7 @@ use zajil_storage::{
 };
 use zajil_tasks::{SpawnBoxed as _, boxed};
 
+use super::db::CqlDatabase;
 use super::shard::ShardProjection;
 use super::shared_requests::Urgency;
 use super::writer::{AppendCall, AppendReply, WaitingBytes, WriterMsg};
@@ -41,6 +42,18 @@ impl CqlStore {
     ) -> Result<T, StoreError> {
         let done = self.handle.spawn_boxed(work).await;
         done.unwrap_or(Err(StoreError::Closed))
+    }
+
+    /// Runs a request to the database on the threads of the store, unless the store is closed.
+    async fn request<T: Send + 'static, F>(
+        &self,
+        work: impl FnOnce(Arc<CqlDatabase>) -> F,
+    ) -> Result<T, StoreError>
+    where
+        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+    {
+        self.shared.check()?;
+        self.run(work(Arc::clone(&self.shared.db))).await
     }
 
     pub(super) async fn read<T: Send + 'static>(
@@ -117,16 +130,13 @@ impl RowStore for CqlStore {
     }
 
     async fn finish_open_writes(&self) -> Result<bool, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move { intents::finish_all(&db).await })
+        self.request(|db| async move { intents::finish_all(&db).await })
             .await
     }
 
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        self.shared.check()?;
-        let (db, key) = (Arc::clone(&self.shared.db), key.clone());
-        self.run(async move {
+        let key = key.clone();
+        self.request(|db| async move {
             let value = row_table::row(&db, &key).await?;
             Ok(value.map(|value| Row { key, value }))
         })
@@ -141,10 +151,8 @@ impl RowStore for CqlStore {
         limit: usize,
         reverse: bool,
     ) -> Result<Vec<Row>, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
         let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
-        self.run(async move {
+        self.request(|db| async move {
             row_table::rows(&db, table, &partition, after.as_deref(), limit, reverse).await
         })
         .await
@@ -155,11 +163,11 @@ impl RowStore for CqlStore {
         prefixes: Vec<RowKey>,
         limit: usize,
     ) -> Result<Vec<Vec<Row>>, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
         let wanted = row_table::Wanted::WithPrefix;
-        self.run(async move { row_table::rows_of_many(&db, &prefixes, wanted, limit).await })
-            .await
+        self.request(
+            |db| async move { row_table::rows_of_many(&db, &prefixes, wanted, limit).await },
+        )
+        .await
     }
 
     async fn rows_behind(
@@ -167,9 +175,8 @@ impl RowStore for CqlStore {
         starts: Vec<RowKey>,
         limit: usize,
     ) -> Result<Vec<Vec<Row>>, StoreError> {
-        self.shared.check()?;
-        let (db, wanted) = (Arc::clone(&self.shared.db), row_table::Wanted::Behind);
-        self.run(async move { row_table::rows_of_many(&db, &starts, wanted, limit).await })
+        let wanted = row_table::Wanted::Behind;
+        self.request(|db| async move { row_table::rows_of_many(&db, &starts, wanted, limit).await })
             .await
     }
 
@@ -185,9 +192,8 @@ impl RowStore for CqlStore {
     }
 
     async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
-        self.shared.check()?;
-        let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());
-        self.run(async move { row_table::delete_partition(&db, table, &partition).await })
+        let partition = partition.to_vec();
+        self.request(|db| async move { row_table::delete_partition(&db, table, &partition).await })
             .await
     }
 }
@@ -475,9 +481,7 @@ impl Store for CqlStore {
     }
 
     async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move { row_table::scan_page(&db, from).await })
+        self.request(|db| async move { row_table::scan_page(&db, from).await })
             .await
     }
 
@@ -488,9 +492,7 @@ impl Store for CqlStore {
     }
 
     async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move {
+        self.request(|db| async move {
             let millis = db.read_first::<(i64,)>(&db.statements.time, ()).await;
             let millis = millis.map_err(|failed| failed.of("read the clock of the database"))?;
             Ok(millis.map(|(millis,)| Timestamp::from_millis(millis)))

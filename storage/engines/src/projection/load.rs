@@ -175,10 +175,7 @@ impl ProjectionPosition {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
-        let mut reader = Reader::new("position of the projection", bytes);
-        if reader.byte()? != 1 {
-            return Err(reader.fault("unknown version"));
-        }
+        let mut reader = Reader::versioned("position of the projection", 1, bytes)?;
         let (applied, position) = (reader.number()?, reader.number()?);
         Ok(Self {
             applied,

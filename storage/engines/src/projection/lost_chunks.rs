@@ -1,7 +1,6 @@
 //! Finds the chunks that the projection refers to, and that the log lacks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 use zajil_model::id::{AccountId, MessageId, RequestId, SHARD_BITS, Tick};
@@ -14,7 +13,7 @@ use super::key::{self, QueueKey};
 use super::pending_cancel::effective_all;
 use super::read::{SCAN_STEP, after};
 use super::{Projection, load};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace};
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, continue_if};
 
 /// Time before the last record of a shard in which settled messages are checked, too. A snapshot
 /// lacks only seconds, but after a power failure a cluster may have run on for a weekend. With 100
@@ -103,11 +102,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         self.kv
             .scan(space, rest, Direction::Up, &mut |name, index| {
                 rows.push((name.to_vec(), index.to_vec()));
-                if rows.len() < SCAN_STEP {
-                    ControlFlow::Continue(())
-                } else {
-                    ControlFlow::Break(())
-                }
+                continue_if(rows.len() < SCAN_STEP)
             })?;
         let Some((last, _)) = rows.last() else {
             return Ok(None);

@@ -18,7 +18,7 @@ use super::key::{self, BlockKey, QueueKey};
 use super::pending_cancel::{PendingCancel, effective};
 use super::queue_head::QueueHead;
 use super::{Projection, id_index, load};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace};
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, continue_if};
 
 /// Maximum number of keys that one step of a scan reads from memory and from the key-value store.
 pub(super) const SCAN_STEP: usize = 256;
@@ -102,11 +102,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         self.kv
             .scan(KvSpace::Main, range, direction, &mut |key, value| {
                 pairs.push((key.to_vec(), value.to_vec()));
-                if pairs.len() < limit {
-                    std::ops::ControlFlow::Continue(())
-                } else {
-                    std::ops::ControlFlow::Break(())
-                }
+                continue_if(pairs.len() < limit)
             })?;
         Ok(pairs)
     }

@@ -1,7 +1,5 @@
 //! Lists the rows of a partition of the CQL table, in the order of their sort keys.
 
-use std::ops::ControlFlow;
-
 use scylla::serialize::row::SerializeRow;
 use zajil_storage::{Row, RowKey, StoreError, Table};
 
@@ -11,7 +9,7 @@ use crate::cql::request_error::RequestError;
 use crate::cql::split_range;
 use crate::cql::statements::Prepared;
 use crate::intents::{StoredRow, add_locked};
-use crate::kv::{Direction, KeyRange};
+use crate::kv::{Direction, KeyRange, continue_if};
 
 /// Table of [`SERIAL_TABLES`] that every node scans repeatedly. These scans are not serial, so they
 /// may miss a change in progress. That is harmless, because every update names the value that it
@@ -49,11 +47,7 @@ impl Listing<'_> {
             } else if let Some(value) = value {
                 self.rows.push(Row { key, value });
             }
-            if self.rows.len() < self.limit {
-                ControlFlow::Continue(())
-            } else {
-                ControlFlow::Break(())
-            }
+            continue_if(self.rows.len() < self.limit)
         };
         let page = self.limit.min(INITIAL_PAGE_SIZE);
         self.db.scan(statement, page, values, visit).await

@@ -4,7 +4,6 @@
 //! between the wanted ones. If these fill its page, it is divided.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 
 use futures_util::stream::{self, StreamExt as _};
 use zajil_storage::{Row, RowKey, StoreError};
@@ -14,6 +13,7 @@ use super::listing::MAX_SORT_KEY;
 use crate::cql::db::CqlDatabase;
 use crate::cql::statements::PAGE_ROWS;
 use crate::intents::{StoredRow, add_locked};
+use crate::kv::continue_if;
 
 /// Number of keys in a request. ScyllaDB refuses more than 100 partitions by default.
 const MAX_KEYS: usize = 48;
@@ -132,11 +132,7 @@ async fn read(
         } else {
             rows.extend(value.map(|value| Row { key, value }));
         }
-        if rows.len() < limit {
-            ControlFlow::Continue(())
-        } else {
-            ControlFlow::Break(())
-        }
+        continue_if(rows.len() < limit)
     };
     let read = db.scan_partitions(statement, count, limit, values, visit);
     read.await.map_err(|failed| failed.of("read rows"))?;

@@ -5,12 +5,10 @@
 //! during one. Then all blocks are indexed, from the newest period to the oldest. Entries that
 //! exist already are repeated, which does no harm.
 
-use std::ops::ControlFlow;
-
 use zajil_storage::StoreError;
 
 use crate::codec::varint::{self, Reader};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite};
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, continue_if};
 use crate::projection::Projection;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::key::{self, BlockKey};
@@ -129,11 +127,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         self.kv
             .scan(space, &range, Direction::Down, &mut |key, _| {
                 blocks.extend(key::read_block(key));
-                if blocks.len() < STEP_BLOCKS {
-                    ControlFlow::Continue(())
-                } else {
-                    ControlFlow::Break(())
-                }
+                continue_if(blocks.len() < STEP_BLOCKS)
             })?;
         Ok(blocks)
     }

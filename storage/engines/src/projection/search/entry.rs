@@ -88,15 +88,9 @@ pub(super) fn decode(row: &[u8], mut visit: impl FnMut(Entry)) -> Result<(), Sto
     let mut reader = Reader::versioned("search index", VERSION, row)?;
     let mut last = 0_i64;
     while !reader.is_empty() {
-        let hash = [
-            reader.byte()?,
-            reader.byte()?,
-            reader.byte()?,
-            reader.byte()?,
-        ];
+        let hash = u32::from_be_bytes(reader.array()?);
         last = last.wrapping_add(reader.signed()?);
         let id = MessageId::new(last as u64).ok_or_else(|| reader.fault("an id out of range"))?;
-        let hash = u32::from_be_bytes(hash);
         visit(Entry { hash, id });
     }
     Ok(())

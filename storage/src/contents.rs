@@ -8,11 +8,11 @@ use zajil_model::message::Chunk;
 use zajil_model::message::lifecycle::MessageState;
 use zajil_model::time::Timestamp;
 
-use crate::{Blob, Row, ScanPage, StoreError, Table};
+use crate::{Blob, Result, Row, ScanPage, Table};
 
 /// Pages of a few megabytes at most. A page may be empty. An error ends only the table or the queue
 /// in which it occurs. Each step reads from the disk, and blocks its thread meanwhile.
-pub type Pages<'a, T> = Box<dyn Iterator<Item = Result<Vec<T>, StoreError>> + Send + 'a>;
+pub type Pages<'a, T> = Box<dyn Iterator<Item = Result<Vec<T>>> + Send + 'a>;
 
 /// Lists rows and messages without knowing their keys, as a carry-over after a restore must.
 pub trait Contents: Sync {
@@ -20,7 +20,7 @@ pub trait Contents: Sync {
     fn table_rows(&self, table: Table) -> Pages<'_, Row>;
 
     /// See [`Store::scan_rows`](crate::Store::scan_rows).
-    fn scan_page(&self, from: Option<Blob>) -> Result<ScanPage, StoreError>;
+    fn scan_page(&self, from: Option<Blob>) -> Result<ScanPage>;
 
     /// Returns all messages. Those of a queue are in the order of their acceptance.
     fn all_chunks(&self) -> Pages<'_, StoredChunk>;

@@ -1,6 +1,6 @@
 //! What a store gives up, step by step, while its disk fills.
 
-use crate::{RowWrite, StoreError, Table, metrics};
+use crate::{Result, RowWrite, StoreError, Table, metrics};
 
 /// How full the disk is. A higher level refuses all that the lower levels refuse. The pressure
 /// falls by itself when there is space again.
@@ -20,12 +20,12 @@ pub enum DiskPressure {
 
 impl DiskPressure {
     /// Fails under any pressure. Call this before each part of a job that may write much.
-    pub fn require_none(self) -> Result<(), StoreError> {
+    pub fn require_none(self) -> Result<()> {
         self.refuse_from(Self::Low)
     }
 
     /// Fails with [`StoreError::Full`] if the pressure has reached `level`.
-    pub fn refuse_from(self, level: Self) -> Result<(), StoreError> {
+    pub fn refuse_from(self, level: Self) -> Result<()> {
         if self < level {
             return Ok(());
         }
@@ -34,7 +34,7 @@ impl DiskPressure {
     }
 
     /// Refuses a write that can wait at this level. The tables of its rows show what it is for.
-    pub fn admit(self, rows: &[RowWrite]) -> Result<(), StoreError> {
+    pub fn admit(self, rows: &[RowWrite]) -> Result<()> {
         rows.iter()
             .try_for_each(|row| match (row.key.table, row.value.as_deref()) {
                 (Table::MediaParts | Table::RefusedRows, Some([_, ..])) => self.require_none(),

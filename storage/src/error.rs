@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::problem::{self, Problem};
 
+/// The result of a call to a store.
+pub type Result<T, E = StoreError> = std::result::Result<T, E>;
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
     /// The disk is nearly full. [`DiskPressure`](crate::DiskPressure) says what is refused until

@@ -29,7 +29,7 @@ pub use change_feed::{
 pub use contents::{Contents, Pages, StoredChunk};
 pub use dated::DatedPartition;
 pub use disk_pressure::DiskPressure;
-pub use error::StoreError;
+pub use error::{Result, StoreError};
 pub use feed_signals::{FeedSignal, FeedSignals};
 pub use message_log::{
     Append, AppendCallback, Entry, ExpiryRange, MessageLog, OwnLease, QueueBacklog, QueuedChunk,

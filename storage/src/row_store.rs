@@ -5,7 +5,7 @@ use std::fmt;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_tasks::{boxed, try_join_some_at_a_time};
 
-use crate::{DiskPressure, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
+use crate::{DiskPressure, Result, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
 /// Rows of a partition whose deletion fits into the reserve of a full disk. The links of a person
 /// and the parts of a file are fewer.
@@ -23,7 +23,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// fails, some of its partitions may be written: rows that belong together go into an append.
     ///
     /// Fails with [`StoreError::Full`] as [`DiskPressure::admit`] says.
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult>;
 
     /// Whether a conditional write changes all its partitions in one step. A database needs several
     /// requests for each partition.
@@ -34,7 +34,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Completes or cancels the writes of several partitions that any node has begun. Returns
     /// whether none of them remains, so that none can take effect later. No node of version 0.7 may
     /// be running, because its writes cannot be cancelled safely.
-    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+    async fn finish_open_writes(&self) -> Result<bool> {
         Ok(true)
     }
 
@@ -44,11 +44,11 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     }
 
     /// Reads one row.
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError>;
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>>;
 
     /// Reads the values of many rows, in the order of their keys. A database reads dozens with one
     /// request. It sees acknowledged writes, but may miss a conditional one that is in progress.
-    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>> {
         let read = |key| async move { Ok(self.row(key).await?.map(|row| row.value)) };
         try_join_some_at_a_time(keys.into_iter().map(read), CONCURRENT_READS).await
     }
@@ -62,7 +62,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
         after: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Row>, StoreError>;
+    ) -> Result<Vec<Row>>;
 
     /// Reads for each key up to `limit` rows of its partition whose sort keys begin with its own.
     /// That must be empty, or shorter than theirs. A database reads many partitions with one
@@ -71,7 +71,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
         &self,
         prefixes: Vec<RowKey>,
         limit: usize,
-    ) -> Result<Vec<Vec<Row>>, StoreError> {
+    ) -> Result<Vec<Vec<Row>>> {
         /// Most keys have fewer rows, and those behind them are read in vain.
         const FIRST_PAGE: usize = 4;
         let read = |key: RowKey| async move {
@@ -99,18 +99,14 @@ pub trait RowStore: Send + Sync + fmt::Debug {
 
     /// Returns for each key whether its partition has rows, for partitions of which most are empty.
     /// The sort keys must be empty. Sees the same writes as [`Self::rows_with_prefixes`].
-    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>> {
         let found = self.rows_with_prefixes(partitions, 1).await?;
         Ok(found.iter().map(|rows| !rows.is_empty()).collect())
     }
 
     /// Like [`Self::rows_with_prefixes`], but reads all rows behind the sort key of each key. For
     /// example, with times as sort keys, it reads the recent rows of many people.
-    async fn rows_behind(
-        &self,
-        starts: Vec<RowKey>,
-        limit: usize,
-    ) -> Result<Vec<Vec<Row>>, StoreError> {
+    async fn rows_behind(&self, starts: Vec<RowKey>, limit: usize) -> Result<Vec<Vec<Row>>> {
         let read = |key: RowKey| async move {
             self.rows(key.table, &key.partition, Some(&key.sort), limit, false)
                 .await
@@ -121,7 +117,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
 
     /// Deletes all rows of a partition. The table must be one that is never written with
     /// conditions.
-    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
+    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<()> {
         loop {
             let rows = self
                 .rows(table, partition, None, deleted_at_once(table), false)

@@ -9,8 +9,8 @@ use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
 use crate::{
-    Blob, ChangeFeed, Contents, DatedPartition, MessageLog, MessageQueries, RowStore, ScanPage,
-    StoreError, Table,
+    Blob, ChangeFeed, Contents, DatedPartition, MessageLog, MessageQueries, Result, RowStore,
+    ScanPage, StoreError, Table,
 };
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
@@ -22,15 +22,14 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// - log records that no remaining period and no replay needs;
     /// - entries of the change feed that are older than [`FEED_RETENTION`](crate::FEED_RETENTION).
     ///   To know their age, the store remembers the log positions at the times of earlier calls.
-    async fn apply_retention(&self, now: Timestamp, retention: Duration)
-    -> Result<u32, StoreError>;
+    async fn apply_retention(&self, now: Timestamp, retention: Duration) -> Result<u32>;
 
     /// Returns the partitions of a table that have the rows of one day, in no order.
-    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError>;
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>>;
 
     /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. For that, a
     /// database reads all its partition keys, once.
-    async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
+    async fn find_earlier_partitions(&self) -> Result<()> {
         Ok(())
     }
 
@@ -45,13 +44,13 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
         _account: AccountId,
         _recipient: Address,
         _until: Timestamp,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         Ok(())
     }
 
     /// Removes deleted rows from the files of the store, and lets retention delete the log up to
     /// here. A database does this by its own compaction.
-    async fn scrub(&self) -> Result<(), StoreError> {
+    async fn scrub(&self) -> Result<()> {
         Ok(())
     }
 
@@ -67,16 +66,16 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
 
     /// Reads one page of the rows of all tables, in an order of the store's choice. A scan from
     /// `None` to its last page returns every row that exists during that whole time.
-    async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage, StoreError> {
+    async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage> {
         let unlisted = || StoreError::Invalid("this store cannot list its rows".into());
         self.contents().ok_or_else(unlisted)?.scan_page(from)
     }
 
     /// Writes a consistent copy of all data to a new file while the store keeps working.
-    async fn backup(&self, file: &Path) -> Result<(), StoreError>;
+    async fn backup(&self, file: &Path) -> Result<()>;
 
     /// Returns the wall clock of the database, or `None` if the store has no clock of its own.
-    async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {
+    async fn clock(&self) -> Result<Option<Timestamp>> {
         Ok(None)
     }
 
@@ -85,7 +84,7 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
 
     /// Flushes, if there is disk space, and closes the store. Later calls fail with
     /// [`StoreError::Closed`].
-    async fn close(&self) -> Result<(), StoreError>;
+    async fn close(&self) -> Result<()>;
 }
 
 /// Whether the store accepts appends.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
 
 use crate::row::{Row, RowKey, RowWrite, Table};
-use crate::{Blob, StoreError};
+use crate::{Blob, Result, StoreError};
 
 /// Names of the rows that a store keeps about itself in [`Table::Meta`]. Each name is a partition
 /// key, which the tables of the engine must avoid.
@@ -53,7 +53,7 @@ pub fn imported_at_row_key() -> RowKey {
 }
 
 /// Reads the value of a row about a restore: microseconds since 1970, as text.
-pub fn time_of_mark(value: &[u8]) -> Result<Timestamp, StoreError> {
+pub fn time_of_mark(value: &[u8]) -> Result<Timestamp> {
     let text = String::from_utf8_lossy(value);
     text.parse()
         .map(Timestamp::from_micros)

@@ -11,7 +11,7 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::lifecycle::{MessageState, Outcome};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Entry, LoggedEvent, RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{Entry, LoggedEvent, Result, RowKey, RowWrite, StoreError, Table};
 
 use crate::projection::feed::{self, FeedEntry};
 
@@ -84,15 +84,12 @@ pub(crate) struct RecordFlags {
 }
 
 /// Encodes the entries of an append as records, in order. Empty entries make no record.
-pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
+pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>> {
     encode_for(entries, true)
 }
 
 /// Like [`encode`], for a cluster that may still have nodes of the version before.
-pub(crate) fn encode_for(
-    entries: Vec<Entry>,
-    is_upgraded: bool,
-) -> Result<Vec<Encoded>, StoreError> {
+pub(crate) fn encode_for(entries: Vec<Entry>, is_upgraded: bool) -> Result<Vec<Encoded>> {
     let mut records = Vec::with_capacity(entries.len());
     for entry in entries {
         match entry {
@@ -236,7 +233,7 @@ fn encode_record(record: Record) -> Encoded {
     framed(record, kind, &body)
 }
 
-pub(crate) fn decode(payload: &[u8]) -> Result<(RecordFlags, Record), StoreError> {
+pub(crate) fn decode(payload: &[u8]) -> Result<(RecordFlags, Record)> {
     let mut reader = Reader::new("log record", payload);
     let flags = reader.byte()?;
     let flags = RecordFlags {
@@ -291,7 +288,7 @@ pub(crate) fn put_queue(out: &mut Vec<u8>, queue: Queue) {
     }
 }
 
-pub(crate) fn read_queue(reader: &mut Reader<'_>) -> Result<Queue, StoreError> {
+pub(crate) fn read_queue(reader: &mut Reader<'_>) -> Result<Queue> {
     Ok(match reader.byte()? {
         0 => Queue::High,
         1 => Queue::Normal,
@@ -304,27 +301,27 @@ pub(crate) fn read_queue(reader: &mut Reader<'_>) -> Result<Queue, StoreError> {
     })
 }
 
-fn read_batch(reader: &mut Reader<'_>) -> Result<BatchId, StoreError> {
+fn read_batch(reader: &mut Reader<'_>) -> Result<BatchId> {
     let number = reader.number()?;
     BatchId::new(number).ok_or_else(|| reader.fault("a campaign id out of range"))
 }
 
-pub(crate) fn read_instance(reader: &mut Reader<'_>) -> Result<InstanceId, StoreError> {
+pub(crate) fn read_instance(reader: &mut Reader<'_>) -> Result<InstanceId> {
     let number = reader.number()?;
     InstanceId::new(number).ok_or_else(|| reader.fault("a number's id out of range"))
 }
 
-pub(crate) fn read_account(reader: &mut Reader<'_>) -> Result<AccountId, StoreError> {
+pub(crate) fn read_account(reader: &mut Reader<'_>) -> Result<AccountId> {
     let number = reader.number()?;
     AccountId::new(number).ok_or_else(|| reader.fault("an account id out of range"))
 }
 
-pub(crate) fn read_message(reader: &mut Reader<'_>) -> Result<MessageId, StoreError> {
+pub(crate) fn read_message(reader: &mut Reader<'_>) -> Result<MessageId> {
     let number = reader.number()?;
     MessageId::new(number).ok_or_else(|| reader.fault("a message id out of range"))
 }
 
-pub(crate) fn read_table(reader: &mut Reader<'_>) -> Result<Table, StoreError> {
+pub(crate) fn read_table(reader: &mut Reader<'_>) -> Result<Table> {
     let number = reader.byte()?;
     Table::from_number(number).ok_or_else(|| reader.fault(format!("table {number}")))
 }
@@ -339,7 +336,7 @@ fn put_cancel(out: &mut Vec<u8>, cancel: &MassCancel) {
     out.extend(cancel.discards.then_some(1));
 }
 
-fn read_cancel(reader: &mut Reader<'_>) -> Result<MassCancel, StoreError> {
+fn read_cancel(reader: &mut Reader<'_>) -> Result<MassCancel> {
     let account = read_account(reader)?;
     let instance = read_instance(reader)?;
     let queue = reader.optional(read_queue)?;
@@ -366,7 +363,7 @@ fn put_rows(out: &mut Vec<u8>, rows: &[RowChange]) {
     }
 }
 
-fn read_rows(reader: &mut Reader<'_>) -> Result<Vec<RowChange>, StoreError> {
+fn read_rows(reader: &mut Reader<'_>) -> Result<Vec<RowChange>> {
     let count = reader.small()? as usize;
     let mut rows = Vec::with_capacity(count.min(1 << 16));
     for _ in 0..count {

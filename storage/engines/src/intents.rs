@@ -27,7 +27,7 @@
 
 use std::time::Duration;
 
-use zajil_storage::{RowKey, RowWrite, StoreError, WriteResult};
+use zajil_storage::{Result, RowKey, RowWrite, StoreError, WriteResult};
 
 mod finish;
 mod format;
@@ -52,10 +52,7 @@ pub(crate) use several::{OldValues, Prepared};
 pub(crate) const MAX_ATTEMPTS: u32 = 8;
 
 /// Writes all rows if every condition holds, otherwise none.
-pub(crate) async fn write(
-    db: &dyn Partitions,
-    rows: Vec<RowWrite>,
-) -> Result<WriteResult, StoreError> {
+pub(crate) async fn write(db: &dyn Partitions, rows: Vec<RowWrite>) -> Result<WriteResult> {
     if rows.iter().all(plain::needs_no_lock) {
         db.put(&rows, db.stamp()).await?;
         return Ok(WriteResult::Applied);

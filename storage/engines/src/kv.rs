@@ -5,7 +5,7 @@
 use std::fmt;
 use std::ops::ControlFlow;
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use crate::codec::varint::{self, Reader};
 
@@ -39,7 +39,7 @@ pub(crate) fn put_space(out: &mut Vec<u8>, space: KvSpace) {
     }
 }
 
-pub(crate) fn read_space(reader: &mut Reader<'_>) -> Result<KvSpace, StoreError> {
+pub(crate) fn read_space(reader: &mut Reader<'_>) -> Result<KvSpace> {
     Ok(match reader.small()? {
         0 => KvSpace::Main,
         number => KvSpace::Period(number - 1),
@@ -54,7 +54,7 @@ pub(crate) fn put_write(out: &mut Vec<u8>, space: KvSpace, key: &[u8], value: Op
 }
 
 /// Decodes a write that [`put_write`] has encoded.
-pub(crate) fn read_write(reader: &mut Reader<'_>) -> Result<KvWrite, StoreError> {
+pub(crate) fn read_write(reader: &mut Reader<'_>) -> Result<KvWrite> {
     let space = read_space(reader)?;
     let key = reader.bytes()?.to_vec();
     let value = reader.optional(Reader::bytes)?.map(Vec::from);
@@ -105,7 +105,7 @@ impl Direction {
 pub(crate) type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
 pub(crate) trait Kv: Send + Sync + fmt::Debug + 'static {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>>;
 
     /// Visits the keys of a range in order. Writes that are committed meanwhile may be visible.
     fn scan(
@@ -114,18 +114,18 @@ pub(crate) trait Kv: Send + Sync + fmt::Debug + 'static {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError>;
+    ) -> Result<()>;
 
     /// Writes all changes or none. They are durable when this returns. Meanwhile, reads may see
     /// only some of them.
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError>;
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()>;
 
     /// Like [`commit`](Self::commit), but may write in small steps. Calls `pause` between the steps,
     /// so that other work does not have to wait for the whole commit.
     ///
     /// The last write must set the log position of the projection, which marks the commit as
     /// complete.
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, _pause: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, _pause: &dyn Fn()) -> Result<()> {
         self.commit(writes)
     }
 
@@ -137,7 +137,7 @@ pub(crate) trait Kv: Send + Sync + fmt::Debug + 'static {
     /// Periods that contain keys, in ascending order.
     fn periods(&self) -> Vec<u32>;
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError>;
+    fn drop_period(&self, period: u32) -> Result<()>;
 }
 
 /// Tells a scan whether to go on.

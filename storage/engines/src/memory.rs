@@ -18,8 +18,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, ExpiryRange,
     FeedItem, FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult, is_violated,
+    MessageRecord, QueueBacklog, QueuedChunk, Result, Row, RowKey, RowStore, RowWrite, ShardOpened,
+    Store, StoreError, Table, Totals, TotalsFilter, WriteResult, is_violated,
 };
 use zajil_tasks::boxed;
 
@@ -36,7 +36,7 @@ use crate::transfer::ExportSource;
 struct MemoryChunks(RwLock<BTreeMap<u64, Arc<Chunk>>>);
 
 impl ChunkSource for MemoryChunks {
-    fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>, StoreError> {
+    fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>> {
         let missing = || StoreError::corrupt("log", format!("no record {lsn}"));
         self.0.read().get(&lsn).cloned().ok_or_else(missing)
     }
@@ -108,7 +108,7 @@ impl MemoryStore {
     }
 
     /// Returns every row, ordered by table and partition.
-    pub fn all_rows(&self) -> Result<Vec<Row>, StoreError> {
+    pub fn all_rows(&self) -> Result<Vec<Row>> {
         let mut rows = Vec::new();
         self.projection.all_rows(&mut |row| {
             rows.push(row);
@@ -117,7 +117,7 @@ impl MemoryStore {
         Ok(rows)
     }
 
-    fn try_append(&self, append: Append) -> Result<(), StoreError> {
+    fn try_append(&self, append: Append) -> Result<()> {
         let records = codec::encode(append.entries)?;
         let mut writer = self.writer.lock();
         if writer.closed {
@@ -140,7 +140,7 @@ impl MemoryStore {
         self.apply(&mut writer, records)
     }
 
-    fn apply(&self, writer: &mut MemoryWriter, records: Vec<Encoded>) -> Result<(), StoreError> {
+    fn apply(&self, writer: &mut MemoryWriter, records: Vec<Encoded>) -> Result<()> {
         self.apply_one(writer, records)?;
         while let Some(instance) = self.projection.pending_cancels().first() {
             self.apply_one(writer, vec![encode_single(Record::ApplyCancel(*instance))])?;
@@ -151,11 +151,7 @@ impl MemoryStore {
         Ok(())
     }
 
-    fn apply_one(
-        &self,
-        writer: &mut MemoryWriter,
-        records: Vec<Encoded>,
-    ) -> Result<(), StoreError> {
+    fn apply_one(&self, writer: &mut MemoryWriter, records: Vec<Encoded>) -> Result<()> {
         let mut positioned = Vec::with_capacity(records.len());
         for Encoded { record, .. } in records {
             writer.lsn += 1;
@@ -180,7 +176,7 @@ impl MemoryStore {
 
 #[boxed]
 impl RowStore for MemoryStore {
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult> {
         let mut writer = self.writer.lock();
         if writer.closed {
             return Err(StoreError::Closed);
@@ -201,7 +197,7 @@ impl RowStore for MemoryStore {
         Ok(WriteResult::Applied)
     }
 
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>> {
         self.row_reads.fetch_add(1, Ordering::Relaxed);
         self.projection.row(key)
     }
@@ -213,13 +209,13 @@ impl RowStore for MemoryStore {
         after: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<Vec<Row>> {
         self.row_reads.fetch_add(1, Ordering::Relaxed);
         self.projection
             .rows(table, partition, after, limit, Direction::of(reverse))
     }
 
-    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>> {
         self.row_reads.fetch_add(1, Ordering::Relaxed);
         self.projection.have_rows(&partitions)
     }
@@ -227,11 +223,7 @@ impl RowStore for MemoryStore {
 
 #[boxed]
 impl MessageLog for MemoryStore {
-    async fn open_shard(
-        &self,
-        shard: Shard,
-        epoch: Option<Epoch>,
-    ) -> Result<ShardOpened, StoreError> {
+    async fn open_shard(&self, shard: Shard, epoch: Option<Epoch>) -> Result<ShardOpened> {
         let mut writer = self.writer.lock();
         let row = writer.shards.entry(shard).or_default();
         let ours = epoch.unwrap_or(row.epoch.next());
@@ -250,19 +242,14 @@ impl MessageLog for MemoryStore {
         })
     }
 
-    async fn close_shard(&self, _shard: Shard, _epoch: Epoch) -> Result<(), StoreError> {
+    async fn close_shard(&self, _shard: Shard, _epoch: Epoch) -> Result<()> {
         Ok(())
     }
 
     /// Does nothing, because every append has finished before its call returns.
     fn drop_shard(&self, _shard: Shard, _epoch: Epoch) {}
 
-    async fn raise_id_ceiling(
-        &self,
-        shard: Shard,
-        epoch: Epoch,
-        ceiling: Tick,
-    ) -> Result<Tick, StoreError> {
+    async fn raise_id_ceiling(&self, shard: Shard, epoch: Epoch, ceiling: Tick) -> Result<Tick> {
         let mut writer = self.writer.lock();
         let row = writer.shards.entry(shard).or_default();
         if row.epoch != epoch {
@@ -287,16 +274,12 @@ impl MessageLog for MemoryStore {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         self.projection
             .queued(QueueKey { instance, queue }, after, max_messages, max_bytes)
     }
 
-    async fn processing_count(
-        &self,
-        instance: InstanceId,
-        queue: Queue,
-    ) -> Result<u64, StoreError> {
+    async fn processing_count(&self, instance: InstanceId, queue: Queue) -> Result<u64> {
         Ok(self.projection.processing(QueueKey { instance, queue }))
     }
 
@@ -306,7 +289,7 @@ impl MessageLog for MemoryStore {
         queue: Queue,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>)> {
         self.projection
             .expiries(QueueKey { instance, queue }, after, limit)
     }
@@ -316,30 +299,30 @@ impl MessageLog for MemoryStore {
         instance: InstanceId,
         until: Timestamp,
         limit: usize,
-    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>), StoreError> {
+    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>)> {
         self.projection.scheduled(instance, until, limit)
     }
 
-    async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
+    async fn backlogs(&self) -> Result<Vec<QueueBacklog>> {
         Ok(self.projection.backlogs())
     }
 }
 
 #[boxed]
 impl MessageQueries for MemoryStore {
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>> {
         self.projection.message(id)
     }
 
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>> {
         self.projection.messages(ids)
     }
 
-    async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
+    async fn list(&self, request: ListRequest) -> Result<ListPage> {
         self.projection.list(&request)
     }
 
-    async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
+    async fn totals(&self, filter: TotalsFilter) -> Result<Totals> {
         self.projection.totals(&filter)
     }
 
@@ -349,7 +332,7 @@ impl MessageQueries for MemoryStore {
         batch: BatchId,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<Vec<(MessageId, Address)>, StoreError> {
+    ) -> Result<Vec<(MessageId, Address)>> {
         self.projection.recipients(instance, batch, after, limit)
     }
 }
@@ -360,22 +343,18 @@ impl ChangeFeed for MemoryStore {
         &self.feed_signals
     }
 
-    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>> {
         self.projection.feed(query.key, query.from, query.limit)
     }
 }
 
 #[boxed]
 impl Store for MemoryStore {
-    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>> {
         self.projection.dated_partitions(table)
     }
 
-    async fn apply_retention(
-        &self,
-        now: Timestamp,
-        retention: Duration,
-    ) -> Result<u32, StoreError> {
+    async fn apply_retention(&self, now: Timestamp, retention: Duration) -> Result<u32> {
         let mut writer = self.writer.lock();
         let below = self.projection.retention_boundary(now - retention);
         let before = self.projection.kept_periods();
@@ -400,7 +379,7 @@ impl Store for MemoryStore {
         Some(&*self.projection)
     }
 
-    async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
+    async fn backup(&self, _file: &Path) -> Result<()> {
         Err(StoreError::Invalid(
             "a store in memory has no backup".into(),
         ))
@@ -413,7 +392,7 @@ impl Store for MemoryStore {
         Health::Ready
     }
 
-    async fn close(&self) -> Result<(), StoreError> {
+    async fn close(&self) -> Result<()> {
         self.writer.lock().closed = true;
         Ok(())
     }

@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicU64;
 
 use parking_lot::{Mutex, RwLock};
 use zajil_model::id::InstanceId;
-use zajil_storage::{FeedKey, StoreError};
+use zajil_storage::{FeedKey, Result, StoreError};
 
 use crate::codec::Record;
 use crate::kv::Kv;
@@ -136,7 +136,7 @@ pub(crate) struct Positioned {
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Opens a projection with the data of the last flush.
-    pub(crate) fn open(kv: K, source: C, budgets: Budgets) -> Result<Self, StoreError> {
+    pub(crate) fn open(kv: K, source: C, budgets: Budgets) -> Result<Self> {
         let state = load::state(&kv)?;
         let flushed = AtomicU64::new(state.position);
         let chunk_cache = ChunkCache::new(source, budgets.body_bytes);
@@ -164,7 +164,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// the lock. Only one thread at a time may call this.
     ///
     /// Returns the streams of the change feed that have grown.
-    pub(crate) fn apply(&self, records: Vec<Positioned>) -> Result<Vec<FeedKey>, StoreError> {
+    pub(crate) fn apply(&self, records: Vec<Positioned>) -> Result<Vec<FeedKey>> {
         // Prevents flushes until the whole append is applied.
         let mut is_consistent = self.is_consistent.lock();
         if !std::mem::take(&mut *is_consistent) {

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use zajil_model::message::{Chunk, Message};
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::varint::Reader;
 use super::{Encoded, Record};
@@ -38,7 +38,7 @@ const fn head(version: u8) -> [u8; HEAD_BYTES] {
 
 /// Adds a chunk to the records of an append. Splits it into parts that fit [`CHUNK_LIMIT`]. Message
 /// ids do not change.
-pub(super) fn encode(chunk: Arc<Chunk>, records: &mut Vec<Encoded>) -> Result<(), StoreError> {
+pub(super) fn encode(chunk: Arc<Chunk>, records: &mut Vec<Encoded>) -> Result<()> {
     let size: usize = chunk.messages.iter().map(Message::size_bytes).sum();
     let mut plain = Vec::with_capacity(HEAD_BYTES + OTHER_BYTES + size);
     plain.extend(head(PLAIN));
@@ -84,7 +84,7 @@ fn pack(mut plain: Vec<u8>) -> Vec<u8> {
     plain
 }
 
-pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Arc<Chunk>, StoreError> {
+pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Arc<Chunk>> {
     let version = reader.byte()?;
     let body = reader.rest();
     let chunk = match version {

@@ -5,7 +5,7 @@
 
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
-use zajil_storage::{Blob, LoggedEvent, StoreError};
+use zajil_storage::{Blob, LoggedEvent, Result};
 
 use super::read_account;
 use super::varint::{self, Reader};
@@ -22,7 +22,7 @@ pub(super) fn encode(out: &mut Vec<u8>, account: AccountId, events: &[LoggedEven
     }
 }
 
-pub(super) fn decode(reader: &mut Reader<'_>) -> Result<(AccountId, Vec<LoggedEvent>), StoreError> {
+pub(super) fn decode(reader: &mut Reader<'_>) -> Result<(AccountId, Vec<LoggedEvent>)> {
     let version = reader.byte()?;
     if version != VERSION {
         return Err(reader.fault(format!("version {version}")));
@@ -47,7 +47,7 @@ pub(crate) fn put_event(out: &mut Vec<u8>, before: Option<&LoggedEvent>, event: 
 pub(crate) fn read_event(
     reader: &mut Reader<'_>,
     before: Option<&LoggedEvent>,
-) -> Result<LoggedEvent, StoreError> {
+) -> Result<LoggedEvent> {
     let (at, body) = parts(before);
     let at = Timestamp::from_micros(at.wrapping_add(reader.signed()?));
     let shared = body.get(..reader.small()? as usize);

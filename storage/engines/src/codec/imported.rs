@@ -2,7 +2,7 @@
 
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::lifecycle::MessageState;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::varint::{self, Reader};
 use super::{read_account, read_message};
@@ -21,9 +21,7 @@ pub(super) fn put_states(out: &mut Vec<u8>, states: &[(MessageId, MessageState)]
     }
 }
 
-pub(super) fn read_states(
-    reader: &mut Reader<'_>,
-) -> Result<Vec<(MessageId, MessageState)>, StoreError> {
+pub(super) fn read_states(reader: &mut Reader<'_>) -> Result<Vec<(MessageId, MessageState)>> {
     check(reader)?;
     let count = reader.small()? as usize;
     let mut states = Vec::with_capacity(count.min(1 << 16));
@@ -41,15 +39,13 @@ pub(super) fn put_changes(out: &mut Vec<u8>, account: AccountId, changes: &[Feed
     out.extend(feed::encode(changes));
 }
 
-pub(super) fn read_changes(
-    reader: &mut Reader<'_>,
-) -> Result<(AccountId, Vec<FeedEntry>), StoreError> {
+pub(super) fn read_changes(reader: &mut Reader<'_>) -> Result<(AccountId, Vec<FeedEntry>)> {
     check(reader)?;
     let account = read_account(reader)?;
     Ok((account, feed::decode(reader.rest())?))
 }
 
-fn check(reader: &mut Reader<'_>) -> Result<(), StoreError> {
+fn check(reader: &mut Reader<'_>) -> Result<()> {
     match reader.byte()? {
         VERSION => Ok(()),
         other => Err(reader.fault(format!("version {other}"))),

@@ -8,7 +8,7 @@ use zajil_model::message::lifecycle::{DaysLater, MessageEvent, Outcome};
 use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::reports::results::{Amount, ButtonKey, Charge, Currency, MessageResult, Money};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::varint::{self, Reader};
 
@@ -111,7 +111,7 @@ fn put_money(out: &mut Vec<u8>, money: Money) {
     varint::put(out, money.amount().millionths());
 }
 
-pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult, StoreError> {
+pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult> {
     Ok(match reader.byte()? {
         0 => MessageResult::Replied,
         1 => MessageResult::OptedOut,
@@ -132,7 +132,7 @@ pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult, Stor
     })
 }
 
-fn read_money(reader: &mut Reader<'_>) -> Result<Money, StoreError> {
+fn read_money(reader: &mut Reader<'_>) -> Result<Money> {
     let letters = u16::from_be_bytes(reader.array()?).try_into();
     let currency = Currency(letters.map_err(|_| reader.fault("currency 0"))?);
     Ok(Money::new(
@@ -141,7 +141,7 @@ fn read_money(reader: &mut Reader<'_>) -> Result<Money, StoreError> {
     ))
 }
 
-fn read_button(reader: &mut Reader<'_>) -> Result<ButtonKey, StoreError> {
+fn read_button(reader: &mut Reader<'_>) -> Result<ButtonKey> {
     let key = u16::from_be_bytes(reader.array()?).try_into();
     Ok(ButtonKey(key.map_err(|_| reader.fault("button 0"))?))
 }
@@ -150,7 +150,7 @@ pub(crate) fn put_days_later(out: &mut Vec<u8>, days: DaysLater) {
     varint::put(out, days.0.into());
 }
 
-pub(crate) fn read_days_later(reader: &mut Reader<'_>) -> Result<DaysLater, StoreError> {
+pub(crate) fn read_days_later(reader: &mut Reader<'_>) -> Result<DaysLater> {
     let days = u16::try_from(reader.number()?);
     days.map(DaysLater)
         .map_err(|_| reader.fault("too many days"))
@@ -161,7 +161,7 @@ pub(crate) fn put_failure(out: &mut Vec<u8>, failure: Failure) {
     varint::put(out, u64::from(failure.code));
 }
 
-pub(crate) fn read_failure(reader: &mut Reader<'_>) -> Result<Failure, StoreError> {
+pub(crate) fn read_failure(reader: &mut Reader<'_>) -> Result<Failure> {
     let number = reader.byte()?;
     let reason =
         Reason::from_number(number).ok_or_else(|| reader.fault(format!("reason {number}")))?;
@@ -169,7 +169,7 @@ pub(crate) fn read_failure(reader: &mut Reader<'_>) -> Result<Failure, StoreErro
     Ok(Failure { reason, code })
 }
 
-pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Vec<Outcome>, StoreError> {
+pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Vec<Outcome>> {
     let version = reader.byte()?;
     if version != VERSION {
         return Err(reader.fault(format!("version {version}")));
@@ -192,7 +192,7 @@ pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Vec<Outcome>, StoreError
     Ok(outcomes)
 }
 
-fn read_event(reader: &mut Reader<'_>, at: i64) -> Result<MessageEvent, StoreError> {
+fn read_event(reader: &mut Reader<'_>, at: i64) -> Result<MessageEvent> {
     Ok(match reader.byte()? {
         0 => MessageEvent::Attempt(reader.byte()?),
         1 => {

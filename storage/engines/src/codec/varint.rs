@@ -1,6 +1,6 @@
 //! Variable-length integers (LEB128), which most binary formats of this crate use.
 
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 /// Appends a number as LEB128: seven bits per byte, lowest first.
 pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {
@@ -48,11 +48,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Like [`Self::new`], for data whose first byte must be `version`.
-    pub(crate) fn versioned(
-        what: &'static str,
-        version: u8,
-        bytes: &'a [u8],
-    ) -> Result<Self, StoreError> {
+    pub(crate) fn versioned(what: &'static str, version: u8, bytes: &'a [u8]) -> Result<Self> {
         let mut reader = Self::new(what, bytes);
         if reader.byte()? != version {
             return Err(reader.fault("unknown version"));
@@ -71,7 +67,7 @@ impl<'a> Reader<'a> {
         self.rest.is_empty()
     }
 
-    pub(crate) fn byte(&mut self) -> Result<u8, StoreError> {
+    pub(crate) fn byte(&mut self) -> Result<u8> {
         let (&first, rest) = self
             .rest
             .split_first()
@@ -80,7 +76,7 @@ impl<'a> Reader<'a> {
         Ok(first)
     }
 
-    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], StoreError> {
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
         let (first, rest) = self
             .rest
             .split_first_chunk()
@@ -98,7 +94,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number written by [`put`].
-    pub(crate) fn number(&mut self) -> Result<u64, StoreError> {
+    pub(crate) fn number(&mut self) -> Result<u64> {
         let mut number = 0_u64;
         for shift in (0..64).step_by(7) {
             let byte = self.byte()?;
@@ -111,19 +107,19 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number written by [`put_signed`].
-    pub(crate) fn signed(&mut self) -> Result<i64, StoreError> {
+    pub(crate) fn signed(&mut self) -> Result<i64> {
         let number = self.number()?;
         Ok((number >> 1) as i64 ^ -((number & 1) as i64))
     }
 
     /// Reads a number that must fit in 32 bits.
-    pub(crate) fn small(&mut self) -> Result<u32, StoreError> {
+    pub(crate) fn small(&mut self) -> Result<u32> {
         let number = self.number()?;
         u32::try_from(number).map_err(|_| self.fault("a count above 2^32"))
     }
 
     /// Reads bytes written by [`put_bytes`].
-    pub(crate) fn bytes(&mut self) -> Result<&'a [u8], StoreError> {
+    pub(crate) fn bytes(&mut self) -> Result<&'a [u8]> {
         let count = self.number()? as usize;
         let (bytes, rest) = self
             .rest
@@ -136,8 +132,8 @@ impl<'a> Reader<'a> {
     /// Reads a value written by [`put_optional`].
     pub(crate) fn optional<T>(
         &mut self,
-        read: impl FnOnce(&mut Self) -> Result<T, StoreError>,
-    ) -> Result<Option<T>, StoreError> {
+        read: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<Option<T>> {
         match self.byte()? {
             0 => Ok(None),
             _ => read(self).map(Some),

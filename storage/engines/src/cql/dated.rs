@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 
 use parking_lot::Mutex;
 use zajil_model::time::Day;
-use zajil_storage::{DatedPartition, RowKey, RowStore as _, RowWrite, StoreError, Table};
+use zajil_storage::{DatedPartition, Result, RowKey, RowStore as _, RowWrite, Table};
 
 use super::{CqlInner, CqlStore, intents};
 
@@ -21,7 +21,7 @@ pub(super) type Listed = Mutex<BTreeSet<(Day, RowKey)>>;
 
 impl CqlInner {
     /// Stores the entries of these rows. Those of today are stored once, because nobody removes them.
-    pub(super) async fn list_dated(&self, rows: &[RowWrite]) -> Result<(), StoreError> {
+    pub(super) async fn list_dated(&self, rows: &[RowWrite]) -> Result<()> {
         let today = self.db.clock.now().day();
         let new: BTreeSet<_> = rows
             .iter()
@@ -46,10 +46,7 @@ impl CqlInner {
 impl CqlStore {
     /// Removes the entries of emptied partitions. Those of recent days stay: their first row may be
     /// on its way.
-    pub(super) async fn listed_partitions(
-        &self,
-        table: Table,
-    ) -> Result<Vec<DatedPartition>, StoreError> {
+    pub(super) async fn listed_partitions(&self, table: Table) -> Result<Vec<DatedPartition>> {
         let (list, mut found) = (entry(table, Vec::new()), Vec::new());
         let yesterday = self.shared.db.clock.now().day().0 - 1;
         for row in self
@@ -70,7 +67,7 @@ impl CqlStore {
         Ok(found)
     }
 
-    pub(super) async fn list_earlier_partitions(&self) -> Result<(), StoreError> {
+    pub(super) async fn list_earlier_partitions(&self) -> Result<()> {
         let mark = RowKey::new(Table::Checkpoints, "dated", []);
         if self.row(&mark).await?.is_some() {
             return Ok(());

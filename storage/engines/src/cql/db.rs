@@ -18,7 +18,7 @@ use scylla::serialize::row::SerializeRow;
 use scylla::statement::batch::{Batch, BatchType};
 use scylla::value::{CqlValue, Row};
 use zajil_model::time::{Clock, Mono};
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, StoreError, metrics};
 
 use super::config::{CqlConfig, CqlOpenError, Unreachable};
 use super::request_error::RequestError;
@@ -321,7 +321,7 @@ impl<'a> RequestTimer<'a> {
 
 /// Returns whether the condition of a write held. That is the first column of the response; the
 /// other columns vary.
-pub(super) fn applied(result: QueryResult) -> Result<bool, StoreError> {
+pub(super) fn applied(result: QueryResult) -> Result<bool> {
     let corrupt = |detail: String| StoreError::corrupt("response to a conditional write", detail);
     let rows = result
         .into_rows_result()

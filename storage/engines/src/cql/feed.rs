@@ -12,7 +12,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
-use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
+use zajil_storage::{
+    ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, Result, StoreError,
+};
 use zajil_tasks::{boxed, try_join_all};
 
 use super::CqlInner;
@@ -34,19 +36,19 @@ pub trait FeedSource: Send + Sync {
 
     /// Raises the ceiling of the log, which is the highest position that may be assigned, and
     /// stores it.
-    async fn extend_log(&self) -> Result<(), StoreError>;
+    async fn extend_log(&self) -> Result<()>;
 
     /// Adds the first items of a query that need no request. Returns where the others begin, if any.
     fn items_in_memory(
         &self,
         query: &FeedQuery,
         _: &mut Vec<(Cursor, FeedItem)>,
-    ) -> Result<Option<Cursor>, StoreError> {
+    ) -> Result<Option<Cursor>> {
         Ok(Some(query.from.unwrap_or_default()))
     }
 
     /// Returns the items of this shard that a query selects.
-    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError>;
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>>;
 }
 
 /// Merges the items of a stream, up to the position that every shard has reached. `seen_tick` is
@@ -58,7 +60,7 @@ pub async fn merge_changes<T: FeedSource>(
     shards: &[T],
     (seen_tick, now): (&AtomicU64, Timestamp),
     query: &FeedQuery,
-) -> Result<ChangePage<FeedItem>, StoreError> {
+) -> Result<ChangePage<FeedItem>> {
     let start = query.from.unwrap_or_default();
     let end_of_all = || {
         let ends = shards.iter().map(|shard| shard.feed_end(query.key));
@@ -90,7 +92,7 @@ pub async fn advance_logs<T: FeedSource>(
     shards: &[T],
     seen_tick: &AtomicU64,
     record: u64,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let tick = Tick(record >> SHARD_BITS);
     seen_tick.fetch_max(tick.0, Ordering::AcqRel);
     let low = shards.iter().filter(|shard| !shard.log().covers(tick));
@@ -98,7 +100,7 @@ pub async fn advance_logs<T: FeedSource>(
     let raised = stream::iter(raises).buffer_unordered(MAX_CONCURRENT_SHARDS);
     // Wait for all updates, even if one fails. If an update of a stored head were
     // interrupted, the next update would mistake it for a change by another node.
-    let raised: Vec<Result<(), StoreError>> = raised.collect().await;
+    let raised: Vec<Result<()>> = raised.collect().await;
     raised.into_iter().collect::<Result<(), _>>()?;
     for shard in shards {
         shard.log().advance_to(tick);
@@ -107,7 +109,7 @@ pub async fn advance_logs<T: FeedSource>(
 }
 
 impl CqlInner {
-    pub(super) async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+    pub(super) async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>> {
         let shards = self.feed_sources(query.shards.as_deref())?;
         merge_changes(
             &shards,
@@ -117,11 +119,7 @@ impl CqlInner {
         .await
     }
 
-    pub(super) async fn advance_logs(
-        &self,
-        shards: Option<&[Shard]>,
-        record: u64,
-    ) -> Result<(), StoreError> {
+    pub(super) async fn advance_logs(&self, shards: Option<&[Shard]>, record: u64) -> Result<()> {
         advance_logs(
             &self.feed_sources(shards)?,
             &self.open_context.seen_tick,
@@ -140,7 +138,7 @@ impl CqlInner {
         sources.iter().map(|source| source.shard).collect()
     }
 
-    fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>, StoreError> {
+    fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>> {
         self.check()?;
         let served = self.shards.read();
         let source = |&shard: &Shard| {
@@ -163,7 +161,7 @@ async fn first_items<T: FeedSource>(
     shards: &[T],
     query: &FeedQuery,
     upto: Cursor,
-) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
+) -> Result<Vec<(Cursor, FeedItem)>> {
     let mut first = FirstItems {
         items: BTreeMap::new(),
         limit: query.limit,
@@ -226,7 +224,7 @@ impl FeedSource for ShardFeed<'_> {
         self.group.feed_end(self.shard, key)
     }
 
-    async fn extend_log(&self) -> Result<(), StoreError> {
+    async fn extend_log(&self) -> Result<()> {
         self.group.raise_log().await
     }
 
@@ -234,14 +232,14 @@ impl FeedSource for ShardFeed<'_> {
         &self,
         query: &FeedQuery,
         items: &mut Vec<(Cursor, FeedItem)>,
-    ) -> Result<Option<Cursor>, StoreError> {
+    ) -> Result<Option<Cursor>> {
         match self.group.loaded(self.shard) {
             Some(open) => open.projection.feed_in_memory(query, items),
             None => Ok(Some(query.from.unwrap_or_default())),
         }
     }
 
-    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>> {
         let query = FeedQuery::new(query.key, query.from, query.limit);
         let page = self.shared.read_owned(self.shard, move |projection| {
             projection.read_feed_ahead(&query)

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use futures_util::future::{BoxFuture, Shared};
 use zajil_model::id::{Epoch, Shard, Tick};
-use zajil_storage::{Cursor, FeedKey, OwnLease, ShardOpened, StoreError};
+use zajil_storage::{Cursor, FeedKey, OwnLease, Result, ShardOpened, StoreError};
 
 use super::context::{GroupContext, index_in};
 use super::group_head::{GroupHead, HeadWriter, ShardSummary};
@@ -46,13 +46,13 @@ pub(super) struct OpenGroup {
 
 /// A shard that is loaded when the first caller waits for it.
 struct LazyShard {
-    loading: Shared<BoxFuture<'static, Result<Arc<OpenShard>, StoreError>>>,
+    loading: Shared<BoxFuture<'static, Result<Arc<OpenShard>>>>,
     summary: ShardSummary,
 }
 
 impl OpenGroup {
     /// Returns a shard of the group, and loads it if necessary.
-    pub(super) async fn shard(&self, shard: Shard) -> Result<Arc<OpenShard>, StoreError> {
+    pub(super) async fn shard(&self, shard: Shard) -> Result<Arc<OpenShard>> {
         self.lazy(shard).loading.clone().await
     }
 
@@ -99,13 +99,13 @@ impl OpenGroup {
     }
 
     /// Stores durably that ids up to `ceiling` may be issued. Returns the current ceiling.
-    pub(super) async fn raise_ids(&self, ceiling: Tick) -> Result<Tick, StoreError> {
+    pub(super) async fn raise_ids(&self, ceiling: Tick) -> Result<Tick> {
         let raise = |head: &mut GroupHead| head.ids = head.ids.max(ceiling);
         Ok(self.change_head(&raise).await?.ids)
     }
 
     /// Raises the ceiling of the log and stores it, unless another caller has just done so.
-    pub(super) async fn raise_log(&self) -> Result<(), StoreError> {
+    pub(super) async fn raise_log(&self) -> Result<()> {
         self.change_head(&|_| {}).await.map(drop)
     }
 
@@ -113,7 +113,7 @@ impl OpenGroup {
     pub(super) async fn change_head(
         &self,
         change: &(dyn Fn(&mut GroupHead) + Sync),
-    ) -> Result<GroupHead, StoreError> {
+    ) -> Result<GroupHead> {
         let now = self.context.db.clock.now();
         let change = |head: &mut GroupHead| {
             let (before, ceiling) = (head.clone(), self.log.next_ceiling(now));
@@ -137,7 +137,7 @@ impl OpenGroup {
 
     /// Checks that no other node can have taken the group yet. If so, every later owner finds all
     /// records that were durable before the call (decision 9).
-    pub(super) async fn confirm(&self, urgency: Urgency) -> Result<(), StoreError> {
+    pub(super) async fn confirm(&self, urgency: Urgency) -> Result<()> {
         let (lifetime, requests) = (&self.context.lifetime, &self.context.requests);
         if let Some(lease) = &self.lease {
             let read = || requests.read(&lease.key, urgency);

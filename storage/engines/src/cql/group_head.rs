@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::Epoch;
 use zajil_model::time::Timestamp;
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, StoreError, metrics};
 
 use super::context::{GroupContext, stored_number};
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
@@ -46,10 +46,7 @@ impl StoredHead {
 
 /// Reads the head of a group with serial consistency: it includes all acknowledged updates, and
 /// completes those in progress.
-pub(super) async fn read(
-    db: &CqlDatabase,
-    group: ShardGroup,
-) -> Result<Option<StoredHead>, StoreError> {
+pub(super) async fn read(db: &CqlDatabase, group: ShardGroup) -> Result<Option<StoredHead>> {
     read_by(db, &db.statements.shards.row, group).await
 }
 
@@ -57,7 +54,7 @@ pub(super) async fn read_by(
     db: &CqlDatabase,
     statement: &Prepared,
     group: ShardGroup,
-) -> Result<Option<StoredHead>, StoreError> {
+) -> Result<Option<StoredHead>> {
     type Columns = (i64, i64, Vec<u8>, Option<Vec<u8>>);
     let row = db
         .read_first::<Columns>(statement, (stored_number(group),))
@@ -93,7 +90,7 @@ pub(super) async fn acquire(
     group: ShardGroup,
     epoch: Option<Epoch>,
     begin: &(dyn Fn(&mut GroupHead, Epoch) + Sync),
-) -> Result<AcquiredHead, StoreError> {
+) -> Result<AcquiredHead> {
     let owner = random();
     let mut pause = INITIAL_BACKOFF;
     let mut previous = GroupHead::default();
@@ -161,7 +158,7 @@ async fn first_head(
     db: &CqlDatabase,
     group: ShardGroup,
     epoch: Option<Epoch>,
-) -> Result<StoredHead, StoreError> {
+) -> Result<StoredHead> {
     let mut first = StoredHead::default();
     if !group.is_single() {
         schema::mark_groups(db).await?;
@@ -188,7 +185,7 @@ async fn write(
     before: Option<&StoredHead>,
     next: &StoredHead,
     redo: Option<&[u8]>,
-) -> Result<Result<bool, String>, StoreError> {
+) -> Result<Result<bool, String>> {
     let number = stored_number(group);
     let (epoch, seq, head) = (
         next.epoch.0 as i64,
@@ -257,7 +254,7 @@ impl HeadWriter {
         context: &GroupContext,
         redo: Option<&[u8]>,
         change: &(dyn Fn(&mut GroupHead) + Sync),
-    ) -> Result<GroupHead, StoreError> {
+    ) -> Result<GroupHead> {
         let mut stored = self.stored.lock().await;
         let mut next = stored.clone();
         change(&mut next.head);
@@ -293,7 +290,7 @@ impl HeadWriter {
 
 /// Whether a refused update had already succeeded in an earlier attempt. If another node owns the
 /// group, ends its service and fails.
-async fn was_applied(context: &GroupContext, next: &StoredHead) -> Result<bool, StoreError> {
+async fn was_applied(context: &GroupContext, next: &StoredHead) -> Result<bool> {
     let group = context.group;
     let current = match read(&context.db, group).await {
         Ok(current) => current.unwrap_or_default(),

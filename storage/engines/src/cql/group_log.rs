@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use zajil_model::id::{Epoch, MessageId, Shard};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_tasks::{try_join_all, try_join_some_at_a_time};
 
 use super::context::{GroupContext, stored_number};
@@ -59,7 +59,7 @@ pub(super) async fn write(
     context: &GroupContext,
     write: LogWrite,
     records: Vec<NewRecord>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let is_single = context.group.is_single();
     let mut partitions: BTreeMap<i16, Vec<_>> = BTreeMap::new();
     if !is_single {
@@ -82,7 +82,7 @@ pub(super) async fn tail(
     context: &GroupContext,
     head: &GroupHead,
     only: Option<Shard>,
-) -> Result<Vec<LogRecord>, StoreError> {
+) -> Result<Vec<LogRecord>> {
     let tail = tail_with_gaps(context, head, only).await?;
     match tail.missing.first() {
         Some(lsn) => Err(missing::chunk(*lsn)),
@@ -94,7 +94,7 @@ pub(super) async fn tail_with_gaps(
     context: &GroupContext,
     head: &GroupHead,
     only: Option<Shard>,
-) -> Result<Tail, StoreError> {
+) -> Result<Tail> {
     let mut rows = rows(context, head).await?;
     rows.retain(|row| {
         MessageId::new(row.lsn).is_some_and(|lsn| !head.seals.is_fenced(row.epoch, lsn))
@@ -117,10 +117,7 @@ pub(super) async fn tail_with_gaps(
 }
 
 /// Reads the rows between the last flush and the ceiling, including those that a seal excludes.
-pub(super) async fn rows(
-    context: &GroupContext,
-    head: &GroupHead,
-) -> Result<Vec<LogRecord>, StoreError> {
+pub(super) async fn rows(context: &GroupContext, head: &GroupHead) -> Result<Vec<LogRecord>> {
     let (group, first) = (context.group, hour(head.flushed_to).max(head.floor));
     let hours = first..=hour(head.log_ceiling.id(group.first()));
     let starts = hours.map(|hour| ((stored_number(group), hour), head.flushed_to));
@@ -129,10 +126,7 @@ pub(super) async fn rows(
 }
 
 /// Reads partitions, each from a position on.
-async fn read(
-    context: &GroupContext,
-    starts: BTreeMap<(i16, u32), u64>,
-) -> Result<Vec<LogRecord>, StoreError> {
+async fn read(context: &GroupContext, starts: BTreeMap<(i16, u32), u64>) -> Result<Vec<LogRecord>> {
     let read = |((number, hour), from)| log_table::records(context, number, hour, from);
     let parts = try_join_some_at_a_time(starts.into_iter().map(read), MAX_CONCURRENT_READS);
     Ok(parts.await?.into_iter().flatten().collect())
@@ -189,7 +183,7 @@ fn encode(records: &[NewRecord]) -> (u64, Vec<u8>) {
 }
 
 /// Returns the records of a row. Chunks have no payload yet.
-pub(super) fn decode(row: &LogRecord) -> Result<Vec<LogRecord>, StoreError> {
+pub(super) fn decode(row: &LogRecord) -> Result<Vec<LogRecord>> {
     let mut reader = Reader::versioned("log of a group", VERSION, &row.payload)?;
     let mut records = Vec::new();
     while !reader.is_empty() {

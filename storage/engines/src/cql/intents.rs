@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
-use zajil_storage::{RowKey, RowWrite, StoreError, WriteResult, metrics};
+use zajil_storage::{Result, RowKey, RowWrite, WriteResult, metrics};
 use zajil_tasks::boxed;
 
 use super::db::CqlDatabase;
@@ -28,15 +28,12 @@ const BUCKETS: Range<i8> = 16..48;
 type Columns = (Option<i64>, Option<i8>, Option<Vec<u8>>);
 
 /// Writes all rows if every condition holds, otherwise none.
-pub(super) async fn write(
-    db: &CqlDatabase,
-    rows: Vec<RowWrite>,
-) -> Result<WriteResult, StoreError> {
+pub(super) async fn write(db: &CqlDatabase, rows: Vec<RowWrite>) -> Result<WriteResult> {
     intents::write(db, rows).await
 }
 
 /// Finishes all open writes, and returns whether none of them remains. No node of 0.7 may be running.
-pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool, StoreError> {
+pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool> {
     // The earlier ones come first, because another node may have begun a write to finish one.
     let are_earlier_finished = earlier::finish_all(db).await?;
     Ok(intents::finish_all(db).await? && are_earlier_finished)
@@ -44,7 +41,7 @@ pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool, StoreError> {
 
 #[boxed]
 impl Partitions for CqlDatabase {
-    async fn read(&self, key: &RowKey) -> Result<StoredRow, StoreError> {
+    async fn read(&self, key: &RowKey) -> Result<StoredRow> {
         let read = row_table::read_with(self, &self.statements.row_reads.get_serial, key).await;
         read.map_err(|failed| failed.of("read a row"))
     }
@@ -58,7 +55,7 @@ impl Partitions for CqlDatabase {
     }
 
     /// Does not copy the values first: parts of files are large.
-    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<(), StoreError> {
+    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<()> {
         // Keep only the last write of each row, because all have the same timestamp.
         let last = BTreeMap::from_iter(rows.iter().map(|row| (&row.key, row.value.as_deref())));
         let rows = Vec::from_iter(last);
@@ -69,7 +66,7 @@ impl Partitions for CqlDatabase {
         Ok(())
     }
 
-    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>, StoreError> {
+    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>> {
         let read = self.read_first(&self.statements.intents.get, key_of(slot));
         let columns = read.await.map_err(|failed| failed.of("read an intent"))?;
         intent_of(columns.unwrap_or_default())
@@ -83,7 +80,7 @@ impl Partitions for CqlDatabase {
         swapped(self.write_if(&self.statements.intents.swap, values).await)
     }
 
-    async fn unfinished_intents(&self) -> Result<Vec<IntentId>, StoreError> {
+    async fn unfinished_intents(&self) -> Result<Vec<IntentId>> {
         // A page has room for all slots.
         let (values, mut slots) = ((Vec::from_iter(BUCKETS), PAGE_ROWS), Vec::new());
         let visit = |columns: Columns| {
@@ -122,7 +119,7 @@ fn key_of(slot: u8) -> (i8, i64) {
     (BUCKETS.start + bucket as i8, slot.into())
 }
 
-fn intent_of((id, state, plan): Columns) -> Result<Option<Intent>, StoreError> {
+fn intent_of((id, state, plan): Columns) -> Result<Option<Intent>> {
     let Some((id, state)) = id.zip(state) else {
         return Ok(None);
     };

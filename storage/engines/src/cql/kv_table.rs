@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use zajil_model::id::Shard;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::context::ShardContext;
 use super::lifetime::GroupLifetime;
@@ -92,11 +92,7 @@ impl Drop for JoinedFlush<'_> {
 }
 
 impl CqlKv {
-    pub(super) fn open(
-        context: ShardContext,
-        access: Access,
-        is_blank: bool,
-    ) -> Result<Self, StoreError> {
+    pub(super) fn open(context: ShardContext, access: Access, is_blank: bool) -> Result<Self> {
         let kv = Self {
             context,
             access,
@@ -138,7 +134,7 @@ impl CqlKv {
     }
 
     /// Waits until the group has committed the changes, and writes them to the table.
-    async fn flush(&self, changes: redo_log::KvChanges) -> Result<(), StoreError> {
+    async fn flush(&self, changes: redo_log::KvChanges) -> Result<()> {
         let (committed, commit) = oneshot::channel();
         let own = ShardChanges {
             shard: self.context.shard,
@@ -174,7 +170,7 @@ impl CqlKv {
         (self.access == Access::Owner && self.lifetime().queries.is_running()).then_some(cache)
     }
 
-    fn get_stored(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get_stored(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         if self.is_blank.load(Ordering::Acquire) {
             return Ok(None);
         }
@@ -189,7 +185,7 @@ impl CqlKv {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let context @ ShardContext { db, lifetime, .. } = &self.context;
         let statement = match direction {
             Direction::Up => &db.statements.kv.scan_up,
@@ -243,7 +239,7 @@ pub(super) async fn read_key(
     context: &ShardContext,
     space: KvSpace,
     key: &[u8],
-) -> Result<Option<Vec<u8>>, StoreError> {
+) -> Result<Option<Vec<u8>>> {
     let ShardContext { db, lifetime, .. } = context;
     let values = (context.shard.number() as i16, number(space), key);
     let read = retry_until_success(lifetime, "read a key", move || async move {
@@ -254,7 +250,7 @@ pub(super) async fn read_key(
 }
 
 impl Kv for CqlKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         let Some(cache) = self.cache(space, key) else {
             return self.get_stored(space, key);
         };
@@ -282,7 +278,7 @@ impl Kv for CqlKv {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let read =
             |range: &KeyRange, visit: Visit<'_>| self.scan_stored(space, range, direction, visit);
         match self.cache(space, &range.from) {
@@ -291,7 +287,7 @@ impl Kv for CqlKv {
         }
     }
 
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()> {
         let changes = redo_log::changes(writes);
         let periods: Vec<u32> = changes
             .keys()
@@ -314,7 +310,7 @@ impl Kv for CqlKv {
         self.periods.lock().iter().copied().collect()
     }
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+    fn drop_period(&self, period: u32) -> Result<()> {
         let timestamp = self.last_commit.lock().ok_or(StoreError::Closed)?.at;
         let ShardContext {
             shard,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::queries::Queries;
 
@@ -29,7 +29,7 @@ impl GroupLifetime {
     }
 
     /// Returns the reason as an error if the lifetime has ended.
-    pub(super) fn ensure_open(&self) -> Result<(), StoreError> {
+    pub(super) fn ensure_open(&self) -> Result<()> {
         match self.ended.get() {
             None => Ok(()),
             Some(why) => Err(why.clone()),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use zajil_model::id::Epoch;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::context::{GroupContext, ShardContext};
 use super::db::CqlDatabase;
@@ -51,7 +51,7 @@ pub(super) async fn write(
     number: i16,
     write: LogWrite,
     rows: Vec<(u64, Vec<u8>)>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let (epoch, at, mut bytes) = (write.epoch.0 as i64, write.at, 0);
     let columns = |(lsn, payload): (u64, Vec<u8>)| {
         bytes += payload.len() + LOG_ROW_OVERHEAD;
@@ -74,7 +74,7 @@ pub(super) async fn records(
     number: i16,
     hour: u32,
     from: u64,
-) -> Result<Vec<LogRecord>, StoreError> {
+) -> Result<Vec<LogRecord>> {
     let GroupContext { db, lifetime, .. } = context;
     let values = (number, hour as i32, from as i64);
     retry_until_success(lifetime, "read the log", move || async move {
@@ -95,11 +95,7 @@ pub(super) async fn records(
     .await
 }
 
-pub(super) async fn drop_hour(
-    context: &GroupContext,
-    number: i16,
-    hour: u32,
-) -> Result<(), StoreError> {
+pub(super) async fn drop_hour(context: &GroupContext, number: i16, hour: u32) -> Result<()> {
     let GroupContext { db, lifetime, .. } = context;
     let values = (db.stamp(), number, hour as i32);
     retry_until_success(lifetime, "delete an hour of the log", move || async move {
@@ -138,7 +134,7 @@ pub(super) fn time_to_live(retention: Duration, now: Timestamp) -> i32 {
 pub(super) struct CqlChunkSource(pub(super) ShardContext);
 
 impl ChunkSource for CqlChunkSource {
-    fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>, StoreError> {
+    fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>> {
         let ShardContext { db, lifetime, .. } = &self.0;
         let read = retry_until_success(lifetime, "read the log", move || read_one(db, lsn));
         let payload = self.0.wait_for(read)?.ok_or_else(|| missing::chunk(lsn))?;
@@ -151,7 +147,7 @@ impl ChunkSource for CqlChunkSource {
 
 impl CqlChunkSource {
     /// Returns those of some positions that have no record. Reads no bodies.
-    pub(super) fn missing(&self, mut lsns: Vec<u64>) -> Result<Vec<u64>, StoreError> {
+    pub(super) fn missing(&self, mut lsns: Vec<u64>) -> Result<Vec<u64>> {
         let ShardContext {
             shard,
             db,

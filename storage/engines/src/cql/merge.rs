@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{InstanceId, MessageId, Shard};
-use zajil_storage::{ListRequest, StoreError, Totals, TotalsFilter};
+use zajil_storage::{ListRequest, Result, Totals, TotalsFilter};
 
 use super::CqlStore;
 use super::shard::ShardProjection;
@@ -24,13 +24,10 @@ const EFFORT_GROWTH: usize = 4;
 
 impl CqlStore {
     /// Returns the results of the queries in their order.
-    pub(super) async fn read_each<T, Q>(
-        &self,
-        queries: Vec<(Shard, Q)>,
-    ) -> Result<Vec<T>, StoreError>
+    pub(super) async fn read_each<T, Q>(&self, queries: Vec<(Shard, Q)>) -> Result<Vec<T>>
     where
         T: Send + 'static,
-        Q: FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
+        Q: FnOnce(&ShardProjection) -> Result<T> + Clone + Send + 'static,
     {
         let reads = Vec::from_iter(
             queries
@@ -43,10 +40,7 @@ impl CqlStore {
             .await
     }
 
-    pub(super) async fn merge_totals(
-        &self,
-        mut filter: TotalsFilter,
-    ) -> Result<Totals, StoreError> {
+    pub(super) async fn merge_totals(&self, mut filter: TotalsFilter) -> Result<Totals> {
         let (ordered, mut queries) = (std::mem::take(&mut filter.instances), Vec::new());
         for (shard, instances) in by_shard(&ordered) {
             let part = TotalsFilter {
@@ -61,10 +55,7 @@ impl CqlStore {
     }
 
     /// Restricts a search by recipient to what the index of people names.
-    pub(super) async fn narrowed(
-        &self,
-        mut request: ListRequest,
-    ) -> Result<ListRequest, StoreError> {
+    pub(super) async fn narrowed(&self, mut request: ListRequest) -> Result<ListRequest> {
         let shared = Arc::clone(&self.shared);
         self.run(async move {
             shared
@@ -77,10 +68,7 @@ impl CqlStore {
 
     /// Asks each shard where its matches may begin. Then reads those that begin highest, in growing
     /// steps, until no shard can have a newer match than the last one of the list.
-    pub(super) async fn merge_ids(
-        &self,
-        mut request: ListRequest,
-    ) -> Result<Vec<MessageId>, StoreError> {
+    pub(super) async fn merge_ids(&self, mut request: ListRequest) -> Result<Vec<MessageId>> {
         let shards = by_shard(&std::mem::take(&mut request.filter.instances));
         let candidates = std::mem::take(&mut request.filter.candidates);
         let skip = request.include_skipped();

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::time::Mono;
-use zajil_storage::{Append, OwnLease, ShardOpened, StoreError, metrics};
+use zajil_storage::{Append, OwnLease, Result, ShardOpened, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, join_all};
 
 use super::group::OpenGroup;
@@ -88,7 +88,7 @@ impl FailedOpening {
 }
 
 impl CqlInner {
-    pub(super) fn check(&self) -> Result<(), StoreError> {
+    pub(super) fn check(&self) -> Result<()> {
         if self.closed.load(Ordering::Acquire) {
             return Err(StoreError::Closed);
         }
@@ -96,18 +96,14 @@ impl CqlInner {
     }
 
     /// Returns the group of a shard that this node serves.
-    pub(super) fn serving(&self, shard: Shard) -> Result<ServedGroup, StoreError> {
+    pub(super) fn serving(&self, shard: Shard) -> Result<ServedGroup> {
         self.check()?;
         let served = self.shards.read().get(&shard).cloned();
         served.ok_or(StoreError::NotOpen(shard))
     }
 
     /// Returns the group of a shard that this node serves in this epoch.
-    pub(super) fn served_in_epoch(
-        &self,
-        shard: Shard,
-        ours: Epoch,
-    ) -> Result<ServedGroup, StoreError> {
+    pub(super) fn served_in_epoch(&self, shard: Shard, ours: Epoch) -> Result<ServedGroup> {
         let serving = self.serving(shard)?;
         if serving.open.epoch != ours {
             let current = serving.open.epoch;
@@ -192,7 +188,7 @@ impl CqlInner {
         group: ShardGroup,
         epoch: Option<Epoch>,
         lease: Option<OwnLease>,
-    ) -> Result<ShardOpened, StoreError> {
+    ) -> Result<ShardOpened> {
         self.check()?;
         let changing = Transition::new(&self, group, epoch, Arc::default());
         let _one_at_a_time = self.open_lock(group).lock().await;
@@ -258,11 +254,7 @@ impl CqlInner {
     }
 
     /// Finishes the waiting appends of the group of a shard, and releases the group.
-    pub(super) async fn close_group(
-        self: Arc<Self>,
-        shard: Shard,
-        epoch: Epoch,
-    ) -> Result<(), StoreError> {
+    pub(super) async fn close_group(self: Arc<Self>, shard: Shard, epoch: Epoch) -> Result<()> {
         let served = self.shards.read().get(&shard).cloned();
         let Some(ServedGroup { open, writer }) = served.filter(|served| served.open.epoch == epoch)
         else {
@@ -304,7 +296,7 @@ impl CqlInner {
         }
     }
 
-    pub(super) async fn close(self: Arc<Self>) -> Result<(), StoreError> {
+    pub(super) async fn close(self: Arc<Self>) -> Result<()> {
         if self.closed.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
@@ -319,7 +311,7 @@ impl CqlInner {
     pub(super) fn prepare_append(
         &self,
         append: Append,
-    ) -> Result<(ServedGroup, Vec<codec::Encoded>), StoreError> {
+    ) -> Result<(ServedGroup, Vec<codec::Encoded>)> {
         let serving = self.served_in_epoch(append.shard, append.epoch)?;
         if self.waiting.load(Ordering::Acquire) > MAX_QUEUED_BYTES {
             return Err(StoreError::Overloaded);
@@ -332,8 +324,8 @@ impl CqlInner {
     pub(super) async fn read<T: Send + 'static>(
         self: &Arc<Self>,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&ShardProjection) -> Result<T> + Clone + Send + 'static,
+    ) -> Result<T> {
         self.check()?;
         if let Some(open) = self.live_group(shard) {
             let result = self.read_owned(shard, query.clone()).await;
@@ -357,14 +349,14 @@ impl CqlInner {
     pub(super) async fn read_owned<T: Send + 'static>(
         &self,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&ShardProjection) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let open = self.load(shard).await?;
         self.run_blocking(Arc::clone(&open.projection), query).await
     }
 
     /// Returns a shard that this node serves, for a query.
-    async fn load(&self, shard: Shard) -> Result<Arc<OpenShard>, StoreError> {
+    async fn load(&self, shard: Shard) -> Result<Arc<OpenShard>> {
         let open = self.serving(shard)?.open;
         open.context.lifetime.ensure_open()?;
         let loaded = timeout(READ_TIMEOUT, open.shard(shard)).await;
@@ -387,8 +379,8 @@ impl CqlInner {
     async fn run_blocking<T: Send + 'static>(
         &self,
         projection: Arc<ShardProjection>,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&ShardProjection) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let until = Instant::now() + READ_TIMEOUT;
         let lifetime = Arc::clone(projection.kv().lifetime());
         let answer = async {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use zajil_model::id::{AccountId, MessageId, SHARD_BITS, Tick};
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListRequest, StoreError};
+use zajil_storage::{ListRequest, Result};
 
 use super::CqlInner;
 use crate::projection::key;
@@ -31,7 +31,7 @@ impl CqlInner {
     pub(super) async fn narrow_to_person(
         self: &Arc<Self>,
         request: &mut ListRequest,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let filter = &mut request.filter;
         let (Some(account), Some(recipient)) = (filter.account, &filter.recipient) else {
             return Ok(());
@@ -90,7 +90,7 @@ impl CqlInner {
         account: AccountId,
         recipient: &Address,
         until: Timestamp,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let person = Term::Recipient(recipient).long_hash(account);
         // Any message that is kept may get its entry later. Older entries exist if the retention
         // was longer.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{MessageId, Shard, Tick};
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::context::index_in;
@@ -45,10 +45,7 @@ pub(super) struct ReadView {
 }
 
 /// Returns a current or recent view of a shard.
-pub(super) async fn read_view(
-    shared: &Arc<CqlInner>,
-    shard: Shard,
-) -> Result<Arc<ReadView>, StoreError> {
+pub(super) async fn read_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<Arc<ReadView>> {
     let until = tokio::time::Instant::now() + VIEW_TIMEOUT;
     loop {
         if let Some(view) = shared.views.lock().get(&shard) {
@@ -80,7 +77,7 @@ pub(super) async fn read_view(
 pub(super) async fn read_final(
     shared: &Arc<CqlInner>,
     shard: Shard,
-) -> Result<Option<(ShardProjection, Tick)>, StoreError> {
+) -> Result<Option<(ShardProjection, Tick)>> {
     let (group, stored) = read_head(shared, &shared.db.statements.shards.row, shard).await?;
     let Some(stored) = stored else {
         return Ok(None);
@@ -106,7 +103,7 @@ pub(super) async fn read_final(
 
 /// Applies the mass cancels that the last owner left pending, so that the change feed contains the
 /// cancelled messages. Changes only memory, not the database.
-fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<(), StoreError> {
+fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<()> {
     while let Some(instance) = projection.pending_cancels().first().copied() {
         let tick = MessageId::new(projection.position().0).map_or(Tick(0), MessageId::tick);
         projection.apply(vec![Positioned {
@@ -118,7 +115,7 @@ fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<(
     Ok(())
 }
 
-async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ReadView, StoreError> {
+async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ReadView> {
     let lifetime = Arc::new(GroupLifetime::default());
     let ending = Arc::clone(&lifetime);
     shared.open_context.handle.spawn_boxed(async move {
@@ -143,7 +140,7 @@ async fn read_head(
     shared: &CqlInner,
     statement: &Prepared,
     shard: Shard,
-) -> Result<(ShardGroup, Option<StoredHead>), StoreError> {
+) -> Result<(ShardGroup, Option<StoredHead>)> {
     let (whole, single) = (ShardGroup::of(shard), ShardGroup::single(shard));
     let read = |group| Box::pin(group_head::read_by(&shared.db, statement, group));
     Ok(match read(whole).await? {
@@ -158,7 +155,7 @@ async fn assemble(
     shard: Shard,
     stored: &StoredHead,
     lifetime: Arc<GroupLifetime>,
-) -> Result<(ShardProjection, Replay), StoreError> {
+) -> Result<(ShardProjection, Replay)> {
     let (node, head) = (&shared.open_context, &stored.head);
     let context = node.of(group, lifetime);
     // The flush is committed, so any node may write it to the table.

@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::Shard;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_tasks::try_join_all;
 
 use super::context::{GroupContext, ShardContext, stored_number};
@@ -64,7 +64,7 @@ pub(super) fn encode(changes: &KvChanges) -> Vec<u8> {
     out
 }
 
-fn decode(bytes: &[u8]) -> Result<KvChanges, StoreError> {
+fn decode(bytes: &[u8]) -> Result<KvChanges> {
     let mut reader = Reader::versioned("flush", VERSION, bytes)?;
     let plain = lz4_flex::block::decompress_size_prepended(reader.rest());
     let plain = plain.map_err(|error| reader.fault(error.to_string()))?;
@@ -92,7 +92,7 @@ pub(super) fn join(group: ShardGroup, shards: &[ShardChanges]) -> Vec<u8> {
 }
 
 /// Reverses [`join`].
-fn split(group: ShardGroup, body: &[u8]) -> Result<Vec<(Shard, &[u8])>, StoreError> {
+fn split(group: ShardGroup, body: &[u8]) -> Result<Vec<(Shard, &[u8])>> {
     if group.is_single() {
         return Ok(vec![(group.first(), body)]);
     }
@@ -111,7 +111,7 @@ pub(super) async fn apply_last(
     context: &GroupContext,
     stored: &StoredHead,
     only: Option<Shard>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let flush = stored.head.last_flush;
     if flush.is_applied {
         return Ok(());
@@ -129,7 +129,7 @@ pub(super) async fn last_changes(
     context: &GroupContext,
     stored: &StoredHead,
     only: Option<Shard>,
-) -> Result<Vec<(Shard, KvChanges)>, StoreError> {
+) -> Result<Vec<(Shard, KvChanges)>> {
     let flush = stored.head.last_flush;
     let body = match (flush.seq, flush.parts) {
         (0, _) => None,
@@ -167,7 +167,7 @@ pub(super) async fn write_parts(
     context: &GroupContext,
     redo: FlushRecord,
     parts: &[&[u8]],
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let GroupContext { db, lifetime, .. } = context;
     let (number, seq) = (stored_number(context.group), redo.seq as i64);
     for (index, body) in (0_i32..).zip(parts) {
@@ -185,10 +185,7 @@ pub(super) async fn write_parts(
 
 /// Reads the parts of a committed flush. Returns `None` if a later flush has replaced them, which
 /// happens only after they were written to the table.
-async fn read_parts(
-    context: &GroupContext,
-    redo: FlushRecord,
-) -> Result<Option<Vec<u8>>, StoreError> {
+async fn read_parts(context: &GroupContext, redo: FlushRecord) -> Result<Option<Vec<u8>>> {
     let GroupContext { db, lifetime, .. } = context;
     let values = (stored_number(context.group), slot(redo.seq));
     let (parts, is_replaced) = retry_until_success(lifetime, "read a flush", move || async move {
@@ -223,11 +220,7 @@ async fn read_parts(
 }
 
 /// Writes the committed changes of a shard to the table, with the timestamp of their flush.
-pub(super) async fn apply(
-    context: &ShardContext,
-    at: i64,
-    changes: &KvChanges,
-) -> Result<(), StoreError> {
+pub(super) async fn apply(context: &ShardContext, at: i64, changes: &KvChanges) -> Result<()> {
     for batch in batches(changes) {
         write_keys(context, at, &batch).await?;
     }
@@ -263,11 +256,7 @@ fn batches(changes: &KvChanges) -> Vec<Vec<KeyChange<'_>>> {
 type KeyChange<'a> = (KvSpace, &'a [u8], Option<&'a [u8]>);
 
 /// Writes keys with one request.
-async fn write_keys(
-    context: &ShardContext,
-    at: i64,
-    keys: &[KeyChange<'_>],
-) -> Result<(), StoreError> {
+async fn write_keys(context: &ShardContext, at: i64, keys: &[KeyChange<'_>]) -> Result<()> {
     let ShardContext { db, lifetime, .. } = context;
     let shard = context.shard.number() as i16;
     let partitions = keys.chunk_by(|one, other| one.0 == other.0).count();

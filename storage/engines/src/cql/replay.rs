@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use zajil_model::id::Shard;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::group::DeferredRows;
 use super::log_clock::shard_of;
@@ -27,7 +27,7 @@ pub(super) struct Replay {
 }
 
 impl Replay {
-    pub(super) fn of(tail: &[LogRecord]) -> Result<Self, StoreError> {
+    pub(super) fn of(tail: &[LogRecord]) -> Result<Self> {
         let mut replay = Self {
             rows_at: tail.last().map_or(0, |last| last.at),
             ..Self::default()

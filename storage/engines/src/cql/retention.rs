@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use zajil_model::id::{Shard, Tick};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::context::stored_number;
@@ -38,7 +38,7 @@ impl CqlInner {
         self: Arc<Self>,
         now: Timestamp,
         retention: Duration,
-    ) -> Result<u32, StoreError> {
+    ) -> Result<u32> {
         self.check()?;
         let (mut deleted, mut first) = (BTreeSet::new(), Ok(()));
         for serving in self.groups() {
@@ -67,7 +67,7 @@ impl CqlInner {
         serving: &ServedGroup,
         now: Timestamp,
         retention: Duration,
-    ) -> Result<Vec<u32>, StoreError> {
+    ) -> Result<Vec<u32>> {
         let (group, mut deleted) = (&serving.open, Vec::new());
         for shard in group.context.group.shards() {
             if group.applied(shard) > 0 {
@@ -85,7 +85,7 @@ impl CqlInner {
         shard: Shard,
         now: Timestamp,
         retention: Duration,
-    ) -> Result<Vec<u32>, StoreError> {
+    ) -> Result<Vec<u32>> {
         let (group, open) = (&serving.open, serving.open.shard(shard).await?);
         let mut periods = open.projection.period_numbers();
         let below = open.projection.retention_boundary(now - retention);
@@ -117,7 +117,7 @@ impl CqlInner {
 
 /// Deletes the flushed hours of the log of a group, and the hours in the log of each shard that
 /// come before its oldest remaining message.
-async fn drop_logs(open: &OpenGroup) -> Result<(), StoreError> {
+async fn drop_logs(open: &OpenGroup) -> Result<()> {
     let (group, head) = (open.context.group, open.head_writer.current().await);
     let (flushed, mut floors) = (hour(head.flushed_to), Vec::new());
     for (shard, summary) in group.shards().zip(&head.shards) {
@@ -145,12 +145,7 @@ async fn drop_logs(open: &OpenGroup) -> Result<(), StoreError> {
 }
 
 /// Deletes hours of a log from its floor on, and returns the new floor.
-async fn drop_hours(
-    open: &OpenGroup,
-    number: i16,
-    floor: u32,
-    below: u32,
-) -> Result<u32, StoreError> {
+async fn drop_hours(open: &OpenGroup, number: i16, floor: u32, below: u32) -> Result<u32> {
     let below = below.clamp(floor, floor + HOURS_DROPPED);
     for hour in floor..below {
         log_table::drop_hour(&open.context, number, hour).await?;

@@ -1,7 +1,7 @@
 //! Rows in a CQL table: reads, and conditional writes within one partition.
 
 use scylla::serialize::row::SerializeRow;
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, idempotency};
+use zajil_storage::{Condition, Result, RowKey, RowWrite, StoreError, Table, idempotency};
 
 use super::db::CqlDatabase;
 use super::either_values::EitherValues::{Left, Right};
@@ -48,7 +48,7 @@ fn time_to_live(key: &RowKey) -> i32 {
     }
 }
 
-pub(super) async fn row(db: &CqlDatabase, key: &RowKey) -> Result<Option<Vec<u8>>, StoreError> {
+pub(super) async fn row(db: &CqlDatabase, key: &RowKey) -> Result<Option<Vec<u8>>> {
     let statement = if SERIAL_TABLES.contains(&key.table) {
         &db.statements.row_reads.get_serial
     } else {
@@ -110,7 +110,7 @@ pub(super) async fn delete_partition(
     db: &CqlDatabase,
     table: Table,
     partition: &[u8],
-) -> Result<(), StoreError> {
+) -> Result<()> {
     if !UNCONDITIONAL_TABLES.contains(&table) {
         return Err(StoreError::Invalid(
             "the table has conditional writes".into(),

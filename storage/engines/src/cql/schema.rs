@@ -9,7 +9,7 @@ use std::time::Duration;
 use scylla::client::session::Session;
 use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::config::{CqlConfig, CqlOpenError, IfMissing};
 use super::db::{CqlDatabase, applied};
@@ -160,7 +160,7 @@ fn check_servers(session: &Session, datacenter: &str, copies: u8) -> Result<(), 
 }
 
 /// Stores [`GROUPS_VERSION`].
-pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<(), StoreError> {
+pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<()> {
     let (sum, now) = (checksum(""), db.clock.now().as_micros());
     let statement = format!(
         "INSERT INTO schema_version (version, sum, done, at) \

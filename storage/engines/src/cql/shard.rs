@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use zajil_model::id::{InstanceId, SHARD_BITS, Tick};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::context::ShardContext;
@@ -37,7 +37,7 @@ impl OpenShard {
         budgets: Budgets,
         summary: ShardSummary,
         appends: Appends,
-    ) -> Result<Arc<Self>, StoreError> {
+    ) -> Result<Arc<Self>> {
         let built = build_projection(context.clone(), Access::Owner, budgets, summary, appends);
         let projection = built.await?;
         let with_messages = match projection.kept_periods() {
@@ -70,7 +70,7 @@ impl OpenShard {
     }
 
     /// Takes part in a flush of the group, which gets the changes. Blocks until they are written.
-    pub(super) fn flush(&self, group: oneshot::Sender<ShardChanges>) -> Result<(), StoreError> {
+    pub(super) fn flush(&self, group: oneshot::Sender<ShardChanges>) -> Result<()> {
         let _joined = self.projection.kv().join_flush(group);
         self.projection.flush().map(drop)
     }
@@ -82,7 +82,7 @@ pub(super) async fn build_projection(
     budgets: Budgets,
     summary: ShardSummary,
     appends: Appends,
-) -> Result<ShardProjection, StoreError> {
+) -> Result<ShardProjection> {
     let task = context.handle.clone().spawn_blocking_boxed(move || {
         let kv = CqlKv::open(context.clone(), access, summary.applied == 0)?;
         let projection = Projection::open(kv, CqlChunkSource(context), budgets)?;

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Duration, Instant, sleep};
 use zajil_model::id::SHARDS;
-use zajil_storage::{RowKey, StoreError, WRITE_INTERVAL};
+use zajil_storage::{Result, RowKey, StoreError, WRITE_INTERVAL};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::db::CqlDatabase;
@@ -90,7 +90,7 @@ impl SharedRequests {
         what: &'static str,
         request: PlainRequest,
         urgency: Urgency,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         lifetime.ensure_open()?;
         let alone = [Arc::new(request)];
         let job = |reply| Job::Write(Arc::clone(&alone[0]), reply);

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use zajil_model::cluster::shard_group::GROUP_SHARDS;
 use zajil_model::id::Shard;
 use zajil_storage::transfer::unfinished_row_key;
-use zajil_storage::{Row, RowStore as _, StoreError, idempotency};
+use zajil_storage::{Result, Row, RowStore as _, StoreError, idempotency};
 
 use super::db::CqlDatabase;
 use super::{CqlInner, CqlStore, datacenter, dated, intents, read_view, row_table};
@@ -32,7 +32,7 @@ impl CqlStore {
     ///
     /// # Errors
     /// The database does not respond.
-    pub async fn source(&self) -> Result<ExportSource, StoreError> {
+    pub async fn source(&self) -> Result<ExportSource> {
         let shared = Arc::clone(&self.shared);
         self.run(async move { source(&shared).await }).await
     }
@@ -41,7 +41,7 @@ impl CqlStore {
     ///
     /// # Errors
     /// The database does not respond.
-    pub async fn contents(&self) -> Result<KeyspaceContents, StoreError> {
+    pub async fn contents(&self) -> Result<KeyspaceContents> {
         if self.row(&unfinished_row_key()).await?.is_some() {
             return Ok(KeyspaceContents::PartialImport);
         }
@@ -62,7 +62,7 @@ impl CqlStore {
     }
 }
 
-async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource, StoreError> {
+async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource> {
     intents::finish_all(&shared.db).await?;
     let mut reading = JoinSet::new();
     let mut projections = Vec::new();
@@ -107,7 +107,7 @@ struct CqlRows {
 }
 
 impl RowSource for CqlRows {
-    fn each(&self, visit: &mut dyn FnMut(Row) -> Result<(), StoreError>) -> Result<(), StoreError> {
+    fn each(&self, visit: &mut dyn FnMut(Row) -> Result<()>) -> Result<()> {
         let today = self.db.clock.now().day();
         let mut take = |Row { key, value }: Row| {
             if dated::is_of_list(&key) {

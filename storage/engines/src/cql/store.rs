@@ -15,8 +15,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, Blob, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
     FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, OwnLease, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ScanPage,
-    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    MessageRecord, OwnLease, QueueBacklog, QueuedChunk, Result, Row, RowKey, RowStore, RowWrite,
+    ScanPage, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_tasks::{SpawnBoxed as _, boxed};
 
@@ -38,8 +38,8 @@ impl CqlStore {
     /// Runs a future on the threads of the store.
     pub(super) async fn run<T: Send + 'static>(
         &self,
-        work: impl Future<Output = Result<T, StoreError>> + Send + 'static,
-    ) -> Result<T, StoreError> {
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> Result<T> {
         let done = self.handle.spawn_boxed(work).await;
         done.unwrap_or(Err(StoreError::Closed))
     }
@@ -48,9 +48,9 @@ impl CqlStore {
     async fn request<T: Send + 'static, F>(
         &self,
         work: impl FnOnce(Arc<CqlDatabase>) -> F,
-    ) -> Result<T, StoreError>
+    ) -> Result<T>
     where
-        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
     {
         self.shared.check()?;
         self.run(work(Arc::clone(&self.shared.db))).await
@@ -59,8 +59,8 @@ impl CqlStore {
     pub(super) async fn read<T: Send + 'static>(
         &self,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&ShardProjection) -> Result<T> + Clone + Send + 'static,
+    ) -> Result<T> {
         let shared = Arc::clone(&self.shared);
         self.run(async move { shared.read(shard, query).await })
             .await
@@ -102,8 +102,8 @@ impl CqlStore {
     async fn read_owned<T: Send + 'static>(
         &self,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&ShardProjection) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let shared = Arc::clone(&self.shared);
         self.run(async move { shared.read_owned(shard, query).await })
             .await
@@ -112,7 +112,7 @@ impl CqlStore {
 
 #[boxed]
 impl RowStore for CqlStore {
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult> {
         self.shared.check()?;
         if rows.is_empty() {
             return Ok(WriteResult::Applied);
@@ -129,12 +129,12 @@ impl RowStore for CqlStore {
         false
     }
 
-    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+    async fn finish_open_writes(&self) -> Result<bool> {
         self.request(|db| async move { intents::finish_all(&db).await })
             .await
     }
 
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>> {
         let key = key.clone();
         self.request(|db| async move {
             let value = row_table::row(&db, &key).await?;
@@ -150,7 +150,7 @@ impl RowStore for CqlStore {
         after: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<Vec<Row>> {
         let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
         self.request(|db| async move {
             row_table::rows(&db, table, &partition, after.as_deref(), limit, reverse).await
@@ -162,7 +162,7 @@ impl RowStore for CqlStore {
         &self,
         prefixes: Vec<RowKey>,
         limit: usize,
-    ) -> Result<Vec<Vec<Row>>, StoreError> {
+    ) -> Result<Vec<Vec<Row>>> {
         let wanted = row_table::Wanted::WithPrefix;
         self.request(
             |db| async move { row_table::rows_of_many(&db, &prefixes, wanted, limit).await },
@@ -170,17 +170,13 @@ impl RowStore for CqlStore {
         .await
     }
 
-    async fn rows_behind(
-        &self,
-        starts: Vec<RowKey>,
-        limit: usize,
-    ) -> Result<Vec<Vec<Row>>, StoreError> {
+    async fn rows_behind(&self, starts: Vec<RowKey>, limit: usize) -> Result<Vec<Vec<Row>>> {
         let wanted = row_table::Wanted::Behind;
         self.request(|db| async move { row_table::rows_of_many(&db, &starts, wanted, limit).await })
             .await
     }
 
-    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>> {
         self.shared.check()?;
         if keys.is_empty() {
             return Ok(Vec::new());
@@ -191,7 +187,7 @@ impl RowStore for CqlStore {
             .await
     }
 
-    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
+    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<()> {
         let partition = partition.to_vec();
         self.request(|db| async move { row_table::delete_partition(&db, table, &partition).await })
             .await
@@ -200,11 +196,7 @@ impl RowStore for CqlStore {
 
 #[boxed]
 impl MessageLog for CqlStore {
-    async fn open_shard(
-        &self,
-        shard: Shard,
-        epoch: Option<Epoch>,
-    ) -> Result<ShardOpened, StoreError> {
+    async fn open_shard(&self, shard: Shard, epoch: Option<Epoch>) -> Result<ShardOpened> {
         self.run(Arc::clone(&self.shared).open_group(ShardGroup::of(shard), epoch, None))
             .await
     }
@@ -214,12 +206,12 @@ impl MessageLog for CqlStore {
         group: ShardGroup,
         epoch: Epoch,
         lease: OwnLease,
-    ) -> Result<Vec<ShardOpened>, StoreError> {
+    ) -> Result<Vec<ShardOpened>> {
         let opening = Arc::clone(&self.shared).open_group(group, Some(epoch), Some(lease));
         Ok(vec![self.run(opening).await?; group.size().into()])
     }
 
-    async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
+    async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<()> {
         self.run(Arc::clone(&self.shared).close_group(shard, epoch))
             .await
     }
@@ -228,7 +220,7 @@ impl MessageLog for CqlStore {
         self.shared.drop_group(shard, epoch);
     }
 
-    fn check_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
+    fn check_shard(&self, shard: Shard, epoch: Epoch) -> Result<()> {
         let served = self.shared.served_in_epoch(shard, epoch)?;
         if served.writer.is_closed() {
             return Err(StoreError::NotOpen(shard));
@@ -236,12 +228,7 @@ impl MessageLog for CqlStore {
         Ok(())
     }
 
-    async fn raise_id_ceiling(
-        &self,
-        shard: Shard,
-        epoch: Epoch,
-        ceiling: Tick,
-    ) -> Result<Tick, StoreError> {
+    async fn raise_id_ceiling(&self, shard: Shard, epoch: Epoch, ceiling: Tick) -> Result<Tick> {
         let open = self.shared.served_in_epoch(shard, epoch)?.open;
         self.run(async move { open.raise_ids(ceiling).await }).await
     }
@@ -270,11 +257,7 @@ impl MessageLog for CqlStore {
         self.shared.loaded(instance.shard())?.silent_since(instance)
     }
 
-    async fn deferred_value(
-        &self,
-        shard: Shard,
-        keys: Vec<RowKey>,
-    ) -> Result<Option<Vec<u8>>, StoreError> {
+    async fn deferred_value(&self, shard: Shard, keys: Vec<RowKey>) -> Result<Option<Vec<u8>>> {
         self.shared.check()?;
         if let Some(open) = self.shared.live_group(shard) {
             return Ok(open.deferred.first_of(&keys));
@@ -284,7 +267,7 @@ impl MessageLog for CqlStore {
         Ok(view.await?.deferred.first_of(&keys))
     }
 
-    async fn write_deferred(&self, shard: Shard) -> Result<(), StoreError> {
+    async fn write_deferred(&self, shard: Shard) -> Result<()> {
         let open = self.shared.serving(shard)?.open;
         if open.deferred.is_empty() {
             return Ok(());
@@ -299,7 +282,7 @@ impl MessageLog for CqlStore {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         let queue = QueueKey { instance, queue };
         self.read_owned(instance.shard(), move |projection| {
             projection.queued(queue, after, max_messages, max_bytes)
@@ -307,11 +290,7 @@ impl MessageLog for CqlStore {
         .await
     }
 
-    async fn processing_count(
-        &self,
-        instance: InstanceId,
-        queue: Queue,
-    ) -> Result<u64, StoreError> {
+    async fn processing_count(&self, instance: InstanceId, queue: Queue) -> Result<u64> {
         let queue = QueueKey { instance, queue };
         self.read_owned(instance.shard(), move |projection| {
             Ok(projection.processing(queue))
@@ -325,7 +304,7 @@ impl MessageLog for CqlStore {
         queue: Queue,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>)> {
         let queue = QueueKey { instance, queue };
         self.read_owned(instance.shard(), move |projection| {
             projection.expiries(queue, after, limit)
@@ -338,14 +317,14 @@ impl MessageLog for CqlStore {
         instance: InstanceId,
         until: Timestamp,
         limit: usize,
-    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>), StoreError> {
+    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>)> {
         self.read_owned(instance.shard(), move |projection| {
             projection.scheduled(instance, until, limit)
         })
         .await
     }
 
-    async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
+    async fn backlogs(&self) -> Result<Vec<QueueBacklog>> {
         self.shared.check()?;
         // A shard that is not loaded has no unsettled messages.
         let groups = self.shared.groups().into_iter();
@@ -358,7 +337,7 @@ impl MessageLog for CqlStore {
 
 #[boxed]
 impl MessageQueries for CqlStore {
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>> {
         if let Some(message) = self.cached_message(id) {
             return Ok(Some(message));
         }
@@ -366,7 +345,7 @@ impl MessageQueries for CqlStore {
             .await
     }
 
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>> {
         let mut messages = Vec::with_capacity(ids.len());
         let mut shards: BTreeMap<Shard, Vec<(usize, MessageId)>> = BTreeMap::new();
         for (index, id) in ids.iter().enumerate() {
@@ -390,7 +369,7 @@ impl MessageQueries for CqlStore {
         Ok(messages)
     }
 
-    async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
+    async fn list(&self, request: ListRequest) -> Result<ListPage> {
         let [instance] = request.filter.instances[..] else {
             return ListPage::by_ids(self, request).await;
         };
@@ -401,11 +380,11 @@ impl MessageQueries for CqlStore {
         .await
     }
 
-    async fn list_ids(&self, request: ListRequest) -> Result<Vec<MessageId>, StoreError> {
+    async fn list_ids(&self, request: ListRequest) -> Result<Vec<MessageId>> {
         self.merge_ids(self.narrowed(request).await?).await
     }
 
-    async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
+    async fn totals(&self, filter: TotalsFilter) -> Result<Totals> {
         self.merge_totals(filter).await
     }
 
@@ -415,7 +394,7 @@ impl MessageQueries for CqlStore {
         batch: BatchId,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<Vec<(MessageId, Address)>, StoreError> {
+    ) -> Result<Vec<(MessageId, Address)>> {
         self.read(instance.shard(), move |projection| {
             projection.recipients(instance, batch, after, limit)
         })
@@ -429,12 +408,12 @@ impl ChangeFeed for CqlStore {
         &self.shared.open_context.feed_signals
     }
 
-    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>> {
         let (shared, query) = (Arc::clone(&self.shared), query.clone());
         self.run(async move { shared.feed(&query).await }).await
     }
 
-    async fn advance_logs(&self, shards: Option<&[Shard]>, record: u64) -> Result<(), StoreError> {
+    async fn advance_logs(&self, shards: Option<&[Shard]>, record: u64) -> Result<()> {
         let (shared, shards) = (Arc::clone(&self.shared), shards.map(<[Shard]>::to_vec));
         self.run(async move { shared.advance_logs(shards.as_deref(), record).await })
             .await
@@ -447,19 +426,15 @@ impl ChangeFeed for CqlStore {
 
 #[boxed]
 impl Store for CqlStore {
-    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>> {
         self.listed_partitions(table).await
     }
 
-    async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
+    async fn find_earlier_partitions(&self) -> Result<()> {
         self.list_earlier_partitions().await
     }
 
-    async fn apply_retention(
-        &self,
-        now: Timestamp,
-        retention: Duration,
-    ) -> Result<u32, StoreError> {
+    async fn apply_retention(&self, now: Timestamp, retention: Duration) -> Result<u32> {
         self.run(Arc::clone(&self.shared).retire(now, retention))
             .await
     }
@@ -473,25 +448,25 @@ impl Store for CqlStore {
         account: AccountId,
         recipient: Address,
         until: Timestamp,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         self.shared.check()?;
         let shared = Arc::clone(&self.shared);
         self.run(async move { shared.forget_person(account, &recipient, until).await })
             .await
     }
 
-    async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage, StoreError> {
+    async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage> {
         self.request(|db| async move { row_table::scan_page(&db, from).await })
             .await
     }
 
-    async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
+    async fn backup(&self, _file: &Path) -> Result<()> {
         Err(StoreError::Invalid(
             "use the tools of the database to back up a CQL store".into(),
         ))
     }
 
-    async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {
+    async fn clock(&self) -> Result<Option<Timestamp>> {
         self.request(|db| async move {
             let millis = db.read_first::<(i64,)>(&db.statements.time, ()).await;
             let millis = millis.map_err(|failed| failed.of("read the clock of the database"))?;
@@ -517,7 +492,7 @@ impl Store for CqlStore {
         }
     }
 
-    async fn close(&self) -> Result<(), StoreError> {
+    async fn close(&self) -> Result<()> {
         self.run(Arc::clone(&self.shared).close()).await
     }
 }

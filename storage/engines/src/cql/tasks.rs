@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use tokio::runtime::Handle;
 use tokio::time::Duration;
 use zajil_model::id::Shard;
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::person_index::fill;
@@ -68,7 +68,7 @@ fn shards_to_backfill(shared: &CqlInner) -> Vec<Shard> {
 }
 
 /// Flushes at once if memory has no room for another step.
-async fn backfill_step(shared: &CqlInner, shard: Shard) -> Result<(), StoreError> {
+async fn backfill_step(shared: &CqlInner, shard: Shard) -> Result<()> {
     let step = |projection: &ShardProjection| {
         projection.backfill_step()?;
         Ok(projection.can_backfill())

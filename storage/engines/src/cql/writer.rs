@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout_at;
 use zajil_model::id::{SHARD_BITS, Shard, Tick};
-use zajil_storage::{FeedKey, StoreError, Table, metrics};
+use zajil_storage::{FeedKey, Result, StoreError, Table, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all, try_join_some_at_a_time};
 
 use super::context::GroupContext;
@@ -111,7 +111,7 @@ pub(super) async fn put_rows(
     at: i64,
     changes: Vec<RowChange>,
     urgency: Urgency,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     // Keep only the last write of each row, because all have the same timestamp.
     let last = BTreeMap::from_iter(changes);
     let all = last.iter().map(|(key, value)| (key, value.as_deref()));
@@ -176,7 +176,7 @@ fn sweeps(open: &OpenGroup) -> Vec<AppendCall> {
 }
 
 /// Writes and applies appends. After an error, the group is lost.
-async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<(), StoreError> {
+async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<()> {
     let Some(urgency) = calls.iter().map(|call| call.urgency).max() else {
         return Ok(());
     };
@@ -219,7 +219,7 @@ async fn write_log(
     open: &OpenGroup,
     write: LogWrite,
     calls: &mut [AppendCall],
-) -> Result<(Appends, Vec<RowChange>), StoreError> {
+) -> Result<(Appends, Vec<RowChange>)> {
     let (mut appends, mut rows) = (vec![Vec::new(); calls.len()], Vec::new());
     let mut queued = Vec::new();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -256,10 +256,7 @@ async fn write_log(
 
 /// Assigns positions to records of these shards, and raises the ceiling if necessary. Records of
 /// different shards share their ticks, so that the log of a busy group does not outrun the clock.
-pub(super) async fn allocate_lsns(
-    open: &OpenGroup,
-    shards: &[Shard],
-) -> Result<Vec<u64>, StoreError> {
+pub(super) async fn allocate_lsns(open: &OpenGroup, shards: &[Shard]) -> Result<Vec<u64>> {
     let (mut counts, mut places) = (BTreeMap::new(), Vec::new());
     for shard in shards {
         let count = counts.entry(*shard).or_insert(0);
@@ -282,7 +279,7 @@ async fn apply(
     appends: Appends,
     ttl: i32,
     is_small: bool,
-) -> Result<Vec<FeedKey>, StoreError> {
+) -> Result<Vec<FeedKey>> {
     let (shard, position) = (open.shard(shard).await?, open.log.next());
     // A shard that has just needed the database probably needs it again. On a thread of its own,
     // it does not delay the other shards of the commit.

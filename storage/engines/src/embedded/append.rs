@@ -2,7 +2,7 @@
 
 use zajil_model::id::{Epoch, Shard};
 use zajil_storage::{
-    Append, AppendCallback, DiskPressure, Entry, RowStore as _, StoreError, metrics,
+    Append, AppendCallback, DiskPressure, Entry, Result, RowStore as _, StoreError, metrics,
 };
 
 use super::EmbeddedStore;
@@ -28,7 +28,7 @@ impl EmbeddedStore {
     }
 
     /// Returns the records of an append if the store accepts it now.
-    fn admit(&self, append: Append) -> Result<Vec<Encoded>, StoreError> {
+    fn admit(&self, append: Append) -> Result<Vec<Encoded>> {
         self.shared.check()?;
         self.check_epoch(append.shard, append.epoch)?;
         let pressure = self.disk_pressure();
@@ -42,7 +42,7 @@ impl EmbeddedStore {
         codec::encode(append.entries)
     }
 
-    pub(super) fn check_epoch(&self, shard: Shard, ours: Epoch) -> Result<(), StoreError> {
+    pub(super) fn check_epoch(&self, shard: Shard, ours: Epoch) -> Result<()> {
         if ours == self.epoch {
             return Ok(());
         }

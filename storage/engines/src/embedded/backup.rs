@@ -12,8 +12,8 @@ use std::io::{BufWriter, ErrorKind, Write};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
-use zajil_storage::StoreError;
 use zajil_storage::transfer::backup_time_row_key;
+use zajil_storage::{Result, StoreError};
 
 use super::disk_space::SpaceMonitor;
 use super::fjall_kv::FjallKv;
@@ -57,7 +57,7 @@ struct Frames<'a> {
 }
 
 impl<'a> Frames<'a> {
-    fn begin(shared: &'a StoreInner, file: File) -> Result<Self, StoreError> {
+    fn begin(shared: &'a StoreInner, file: File) -> Result<Self> {
         let [own, store] = [file.metadata(), shared.log()?.dir().metadata()]
             .map(|metadata| metadata.ok().map(|metadata| metadata.dev()));
         let monitor = (own == store).then_some(&*shared.space_monitor);
@@ -72,7 +72,7 @@ impl<'a> Frames<'a> {
         })
     }
 
-    fn put(&mut self, kind: u8, bytes: &[u8]) -> Result<(), StoreError> {
+    fn put(&mut self, kind: u8, bytes: &[u8]) -> Result<()> {
         if self
             .monitor
             .is_some_and(|monitor| !monitor.can_spare(bytes.len() as u64))
@@ -92,7 +92,7 @@ impl<'a> Frames<'a> {
         Ok(())
     }
 
-    fn finish(mut self) -> Result<File, StoreError> {
+    fn finish(mut self) -> Result<File> {
         self.put(END, &self.count.to_le_bytes())?;
         let file = self.out.into_inner();
         file.map_err(|error| StoreError::io("write the backup", error.into_error()))
@@ -100,7 +100,7 @@ impl<'a> Frames<'a> {
 }
 
 /// Writes a backup. The caller must prevent retention from running meanwhile.
-pub(super) fn write(shared: &StoreInner, file: &Path) -> Result<(), StoreError> {
+pub(super) fn write(shared: &StoreInner, file: &Path) -> Result<()> {
     projector::flush_if_room(shared)?;
     let (staged, opened) = StagedFile::begin(file).map_err(refused)?;
     let written = copy(shared, opened)?;
@@ -128,7 +128,7 @@ fn refused(error: StageError) -> StoreError {
     }
 }
 
-fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
+fn copy(shared: &StoreInner, file: File) -> Result<File> {
     let mut frames = Frames::begin(shared, file)?;
     let kv = shared.projection.kv();
     let begun = shared.clock.now();
@@ -161,7 +161,7 @@ fn head_of(space: KvSpace) -> Vec<u8> {
 }
 
 /// Copies the log up to its current end. Later records are left out.
-fn copy_log(shared: &StoreInner, frames: &mut Frames<'_>) -> Result<(), StoreError> {
+fn copy_log(shared: &StoreInner, frames: &mut Frames<'_>) -> Result<()> {
     let log = shared.log()?;
     let (size, end) = (log.segment_bytes(), log.end().0);
     frames.put(SEGMENT_SIZE, &size.to_le_bytes())?;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{BufReader, ErrorKind, Read};
 use std::path::Path;
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::backup::{BYTES, END, MAGIC, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION};
 use super::restore::{RestoreError, failed};
@@ -104,7 +104,7 @@ impl<'a> BackupReader<'a> {
     }
 }
 
-fn pairs(bytes: &[u8]) -> Result<Vec<KvWrite>, StoreError> {
+fn pairs(bytes: &[u8]) -> Result<Vec<KvWrite>> {
     let mut reader = Reader::new("backup", bytes);
     let space = read_space(&mut reader)?;
     let mut writes = Vec::new();

@@ -2,13 +2,13 @@
 
 use tokio::sync::oneshot;
 use zajil_model::time::Mono;
-use zajil_storage::{AppendCallback, Condition, RowKey, StoreError, WriteResult};
+use zajil_storage::{AppendCallback, Condition, Result, RowKey, WriteResult};
 
 use super::log::{AppendClass, CommitItem};
 use crate::codec::{Encoded, Record};
 use crate::projection::Positioned;
 
-pub(super) type WriteReply = oneshot::Sender<Result<WriteResult, StoreError>>;
+pub(super) type WriteReply = oneshot::Sender<Result<WriteResult>>;
 
 /// Caller that gets the result of a request.
 pub(super) enum ReplyTo {
@@ -25,7 +25,7 @@ pub(super) enum ReplyTo {
     },
     /// A record that the store itself has created. May have a caller that waits until it is
     /// applied.
-    Own(Option<oneshot::Sender<Result<(), StoreError>>>),
+    Own(Option<oneshot::Sender<Result<()>>>),
 }
 
 pub(super) struct StoreCall {
@@ -64,7 +64,7 @@ impl StoreCall {
         std::mem::take(&mut self.records)
     }
 
-    pub(super) fn answer(self, result: Result<(), StoreError>) {
+    pub(super) fn answer(self, result: Result<()>) {
         match self.reply_to {
             ReplyTo::Append(done) | ReplyTo::AppendSoon(done) => done(result),
             ReplyTo::Write { written, reply, .. } => {

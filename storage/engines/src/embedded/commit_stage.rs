@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::SyncSender;
 
 use rustc_hash::FxHashMap;
-use zajil_storage::{Condition, RowKey, StoreError, WriteResult, is_violated, metrics};
+use zajil_storage::{Condition, Result, RowKey, StoreError, WriteResult, is_violated, metrics};
 
 use super::call::{ReplyTo, StoreCall};
 use super::log::{CommitItem, CommitStage, Group, LogError, Lsn};
@@ -71,10 +71,7 @@ impl StoreCommitStage {
     }
 
     /// Returns the first row whose condition fails, with its current value.
-    fn conflict(
-        &mut self,
-        conditions: &[(RowKey, Condition)],
-    ) -> Result<Option<WriteResult>, StoreError> {
+    fn conflict(&mut self, conditions: &[(RowKey, Condition)]) -> Result<Option<WriteResult>> {
         for (key, condition) in conditions {
             let current = match self.unapplied_rows.get(key)? {
                 Some(value) => value,
@@ -103,7 +100,7 @@ impl StoreCommitStage {
         &mut self,
         records: Vec<Encoded>,
         group: &mut Group<'_>,
-    ) -> Result<Vec<Positioned>, StoreError> {
+    ) -> Result<Vec<Positioned>> {
         let mut placed = Vec::with_capacity(records.len());
         for Encoded { record, payload } in records {
             let lsn = group
@@ -196,7 +193,7 @@ struct UnappliedRows {
 
 impl UnappliedRows {
     /// Returns the newest value of a row if it is not applied yet. The inner `None` is a deletion.
-    fn get(&mut self, key: &RowKey) -> Result<Option<Option<Vec<u8>>>, StoreError> {
+    fn get(&mut self, key: &RowKey) -> Result<Option<Option<Vec<u8>>>> {
         while let Some((lsn, payload)) = self.unindexed.pop_front() {
             if let (_, Record::Rows(rows)) = codec::decode(&payload)? {
                 for (key, value) in rows {

@@ -14,7 +14,7 @@ use fjall::{
     Readable, Snapshot,
 };
 use parking_lot::{Mutex, RwLock};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::disk_space::SpaceMonitor;
 use super::fjall_recovery;
@@ -104,7 +104,7 @@ impl FjallKv {
         step_writes: usize,
         failpoints: Failpoints,
         monitor: Option<Arc<SpaceMonitor>>,
-    ) -> Result<Self, StoreError> {
+    ) -> Result<Self> {
         let open = || failed("open the projection");
         let brake = CompactionBrake::new(monitor);
         let database = || {
@@ -152,7 +152,7 @@ impl FjallKv {
         }
     }
 
-    fn ensure_keyspace(&self, space: KvSpace) -> Result<Keyspace, StoreError> {
+    fn ensure_keyspace(&self, space: KvSpace) -> Result<Keyspace> {
         let KvSpace::Period(period) = space else {
             return Ok(self.main.clone());
         };
@@ -174,7 +174,7 @@ impl FjallKv {
     }
 
     /// Writes a batch. The caller has locked `redo_file`, unless a snapshot may have a part of it.
-    pub(super) fn write(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    pub(super) fn write(&self, writes: Vec<KvWrite>) -> Result<()> {
         let mut batch = self.db.batch().durability(Some(PersistMode::SyncData));
         let mut keyspaces = BTreeMap::new();
         for KvWrite { space, key, value } in writes {
@@ -237,8 +237,8 @@ impl FjallKv {
     pub(super) fn dump(
         snapshot: &Snapshot,
         keyspace: &Keyspace,
-        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<()>,
+    ) -> Result<()> {
         for pair in snapshot.iter(keyspace) {
             let (key, value) = pair.into_inner().map_err(failed("read the projection"))?;
             if *key != *UNFINISHED {
@@ -250,7 +250,7 @@ impl FjallKv {
 }
 
 impl Kv for FjallKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         let Some(keyspace) = self.find_keyspace(space) else {
             return Ok(None);
         };
@@ -264,7 +264,7 @@ impl Kv for FjallKv {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let Some(keyspace) = self.find_keyspace(space) else {
             return Ok(());
         };
@@ -285,13 +285,13 @@ impl Kv for FjallKv {
         }
     }
 
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()> {
         let redo_file = self.redo_file.lock();
         self.finish_interrupted(&redo_file)?;
         self.write(writes)
     }
 
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<()> {
         let redo_file = self.redo_file.lock();
         self.finish_interrupted(&redo_file)?;
         // A start on a full disk could not create the keyspaces of an interrupted flush.
@@ -325,7 +325,7 @@ impl Kv for FjallKv {
         self.periods.read().keys().copied().collect()
     }
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+    fn drop_period(&self, period: u32) -> Result<()> {
         let Some(keyspace) = self.periods.write().remove(&period) else {
             return Ok(());
         };

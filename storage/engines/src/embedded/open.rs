@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use zajil_model::id::{Epoch, Tick};
 use zajil_storage::transfer::{CEILING, EPOCH, STORE, held_row_key, meta};
-use zajil_storage::{RowKey, StoreError, metrics};
+use zajil_storage::{Result, RowKey, StoreError, metrics};
 
 use super::EmbeddedConfig;
 use super::disk_space::{MonitoredDisk, SpaceMonitor};
@@ -220,7 +220,7 @@ pub(super) fn ceiling_row(ceiling: Tick) -> zajil_storage::RowWrite {
     zajil_storage::RowWrite::put(meta(CEILING), ceiling.0.to_be_bytes().to_vec())
 }
 
-fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>, StoreError> {
+fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>> {
     let Some(row) = shared.projection.row(&meta(name))? else {
         return Ok(None);
     };

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, StoreError, metrics};
 
 use super::StoreInner;
 use super::call::{ReplyTo, StoreCall};
@@ -160,7 +160,7 @@ pub(super) fn flush_periodically(shared: &StoreInner) {
 }
 
 /// Adds some of the messages that an earlier version has stored to the search index.
-fn backfill(shared: &StoreInner) -> Result<(), StoreError> {
+fn backfill(shared: &StoreInner) -> Result<()> {
     for _ in (0..BACKFILL_STEPS).take_while(|_| shared.projection.can_backfill()) {
         let begun = shared.clock.mono();
         shared.projection.backfill_step()?;
@@ -170,7 +170,7 @@ fn backfill(shared: &StoreInner) -> Result<(), StoreError> {
     Ok(())
 }
 
-fn log_failure(flushed: Result<bool, StoreError>) {
+fn log_failure(flushed: Result<bool>) {
     if let Err(error) = flushed {
         tracing::debug!(%error, "the projection was not flushed");
     }
@@ -178,7 +178,7 @@ fn log_failure(flushed: Result<bool, StoreError>) {
 
 /// Flushes in small steps with pauses, so that responses do not wait for a processor or the disk.
 /// Stops pausing if the next flush is already due, so that memory stays bounded.
-fn flush_in_steps(shared: &StoreInner) -> Result<bool, StoreError> {
+fn flush_in_steps(shared: &StoreInner) -> Result<bool> {
     let begun = Cell::new(shared.clock.mono());
     let pause = || {
         let worked = shared.clock.mono().since(begun.get());
@@ -190,7 +190,7 @@ fn flush_in_steps(shared: &StoreInner) -> Result<bool, StoreError> {
 
 /// Flushes now, unless the disk is full, and returns whether it did. Unflushed data is in the log
 /// and is flushed when there is space again.
-pub(super) fn flush_if_room(shared: &StoreInner) -> Result<bool, StoreError> {
+pub(super) fn flush_if_room(shared: &StoreInner) -> Result<bool> {
     let flusher = &shared.flusher;
     flusher.without_pauses(|| flush_with(shared, Projection::flush))
 }
@@ -199,8 +199,8 @@ pub(super) fn flush_if_room(shared: &StoreInner) -> Result<bool, StoreError> {
 /// and another flush would store a log position after them, so that no restart would replay them.
 fn flush_with(
     shared: &StoreInner,
-    flush: impl FnOnce(&Projection<FjallKv, LogChunkSource>) -> Result<u64, StoreError>,
-) -> Result<bool, StoreError> {
+    flush: impl FnOnce(&Projection<FjallKv, LogChunkSource>) -> Result<u64>,
+) -> Result<bool> {
     shared.check()?;
     let log = shared.log()?;
     // Do not flush while the disk is full. Meanwhile, changes accumulate in memory, but not more
@@ -226,7 +226,7 @@ fn flush_with(
 
 /// Writes rows in pieces until the disk has room to flush the rest at once. Returns false if not
 /// even a piece fits.
-fn write_rows_ahead(shared: &StoreInner) -> Result<bool, StoreError> {
+fn write_rows_ahead(shared: &StoreInner) -> Result<bool> {
     let (projection, monitor) = (&shared.projection, &shared.space_monitor);
     while projection.unflushed_row_bytes() > PIECE_BYTES
         && !monitor.can_spare(projection.demand().next_flush)

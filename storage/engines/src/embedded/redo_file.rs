@@ -13,7 +13,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::shared::failed;
 use crate::codec::varint::{self, Reader};
@@ -66,7 +66,7 @@ impl RedoMark {
     }
 
     /// Returns `None` if the value is a position.
-    pub(super) fn decode(value: &[u8]) -> Result<Option<Self>, StoreError> {
+    pub(super) fn decode(value: &[u8]) -> Result<Option<Self>> {
         let mut reader = Reader::new("position of the projection", value);
         if reader.byte()? != MARK {
             return Ok(None);
@@ -86,7 +86,7 @@ pub(super) struct RedoFile(File);
 
 impl RedoFile {
     /// Opens the file, or creates it if it is missing.
-    pub(super) fn open(path: &Path) -> Result<Self, StoreError> {
+    pub(super) fn open(path: &Path) -> Result<Self> {
         let open = || -> io::Result<File> {
             let mut options = File::options();
             options.read(true).write(true).create(true).truncate(false);
@@ -104,7 +104,7 @@ impl RedoFile {
 
     /// Stores a step durably, after the steps that `mark` covers. Returns a mark that also covers
     /// this step.
-    pub(super) fn append(&self, mark: RedoMark, step: &[KvWrite]) -> Result<RedoMark, StoreError> {
+    pub(super) fn append(&self, mark: RedoMark, step: &[KvWrite]) -> Result<RedoMark> {
         let mut bytes = Vec::new();
         for KvWrite { space, key, value } in step {
             kv::put_write(&mut bytes, *space, key, value.as_deref());
@@ -121,13 +121,13 @@ impl RedoFile {
 
     /// Releases the disk space, for example after a flush that filled the disk. The projection must
     /// not have a mark.
-    pub(super) fn clear(&self) -> Result<(), StoreError> {
+    pub(super) fn clear(&self) -> Result<()> {
         let cleared = self.0.set_len(0);
         cleared.map_err(failed("clear the redo file of the projection"))
     }
 
     /// Reads the flush that a mark refers to.
-    pub(super) fn read(&self, mark: RedoMark) -> Result<Vec<KvWrite>, StoreError> {
+    pub(super) fn read(&self, mark: RedoMark) -> Result<Vec<KvWrite>> {
         let mut bytes = vec![0; mark.len as usize];
         self.0
             .read_exact_at(&mut bytes, 0)

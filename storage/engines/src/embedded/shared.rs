@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use zajil_model::message::Chunk;
 use zajil_model::time::Clock;
-use zajil_storage::{FeedSignals, StoreError, metrics};
+use zajil_storage::{FeedSignals, Result, StoreError, metrics};
 
 use super::disk_space::{Demand, SpaceMonitor};
 use super::fjall_kv::FjallKv;
@@ -34,13 +34,13 @@ impl LogChunkSource {
         self.log.get_or_init(|| log);
     }
 
-    pub(super) fn log(&self) -> Result<&Arc<FileLog>, StoreError> {
+    pub(super) fn log(&self) -> Result<&Arc<FileLog>> {
         self.log.get().ok_or(StoreError::Closed)
     }
 }
 
 impl ChunkSource for LogChunkSource {
-    fn chunk(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>, StoreError> {
+    fn chunk(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>> {
         let payload = self.log()?.read(Lsn(lsn), len as usize);
         match codec::decode(&payload.map_err(|error| StoreError::from(&error))?)? {
             (_, Record::Accept(chunk)) => Ok(chunk),
@@ -82,7 +82,7 @@ pub(super) struct StoreInner {
 }
 
 /// Reports the step `name`, at which a crash test may inject an error.
-pub(super) fn hit(failpoints: &Failpoints, name: &'static str) -> Result<(), StoreError> {
+pub(super) fn hit(failpoints: &Failpoints, name: &'static str) -> Result<()> {
     failpoints.hit(name).map_err(failed(name))
 }
 
@@ -112,11 +112,11 @@ impl StoreInner {
         }
     }
 
-    pub(super) fn step(&self, name: &'static str) -> Result<(), StoreError> {
+    pub(super) fn step(&self, name: &'static str) -> Result<()> {
         hit(&self.failpoints, name)
     }
 
-    pub(super) fn log(&self) -> Result<&Arc<FileLog>, StoreError> {
+    pub(super) fn log(&self) -> Result<&Arc<FileLog>> {
         self.projection.source().log()
     }
 
@@ -131,7 +131,7 @@ impl StoreInner {
     }
 
     /// Returns an error if the store has failed or is closed.
-    pub(super) fn check(&self) -> Result<(), StoreError> {
+    pub(super) fn check(&self) -> Result<()> {
         if self.failure.get().is_some() || self.closed.load(Ordering::Acquire) {
             return Err(StoreError::Closed);
         }

@@ -13,8 +13,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,
     DiskPressure, ExpiryRange, FeedItem, FeedQuery, FeedSignals, Health, ListPage, ListRequest,
-    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
-    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Result, Row, RowKey,
+    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    metrics,
 };
 use zajil_tasks::boxed;
 
@@ -54,10 +55,7 @@ impl EmbeddedStore {
     }
 
     /// Starts a write. The result arrives when the write is durable and applied.
-    fn begin_write(
-        &self,
-        rows: Vec<RowWrite>,
-    ) -> oneshot::Receiver<Result<WriteResult, StoreError>> {
+    fn begin_write(&self, rows: Vec<RowWrite>) -> oneshot::Receiver<Result<WriteResult>> {
         let conditions = rows.iter().filter(|row| row.condition != Condition::None);
         let conditions = conditions
             .map(|row| (row.key.clone(), row.condition.clone()))
@@ -74,7 +72,7 @@ impl EmbeddedStore {
     }
 
     /// Writes a record of the store itself and waits until it is applied.
-    async fn write_internal(&self, record: Record) -> Result<(), StoreError> {
+    async fn write_internal(&self, record: Record) -> Result<()> {
         let (reply, answer) = oneshot::channel();
         let own = ReplyTo::Own(Some(reply));
         self.submit(self.call(vec![encode_single(record)], own));
@@ -84,7 +82,7 @@ impl EmbeddedStore {
     /// Returns the projection for a short read on the caller's thread, or `None` if the projection
     /// is locked. In that case, the caller has to read on a blocking thread, because a flush can
     /// hold the lock for milliseconds, and all tasks of this thread would wait.
-    fn free_projection(&self) -> Result<Option<&Projection<FjallKv, LogChunkSource>>, StoreError> {
+    fn free_projection(&self) -> Result<Option<&Projection<FjallKv, LogChunkSource>>> {
         self.shared.check()?;
         let projection = &*self.shared.projection;
         let is_free = projection.is_free_within(MAX_LOCK_WAIT);
@@ -94,10 +92,8 @@ impl EmbeddedStore {
     /// Queries the projection on a blocking thread, because it may read from the disk.
     async fn run_blocking<T: Send + 'static>(
         &self,
-        query: impl FnOnce(&Projection<FjallKv, LogChunkSource>) -> Result<T, StoreError>
-        + Send
-        + 'static,
-    ) -> Result<T, StoreError> {
+        query: impl FnOnce(&Projection<FjallKv, LogChunkSource>) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         self.shared.check()?;
         let shared = Arc::clone(&self.shared);
         let answer = zajil_tasks::spawn_blocking(move || query(&shared.projection)).await;
@@ -113,7 +109,7 @@ fn count_failure(error: &StoreError) {
 
 #[boxed]
 impl RowStore for EmbeddedStore {
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult> {
         self.shared.check()?;
         self.disk_pressure().admit(&rows)?;
         if self.may_skip_log(&rows) {
@@ -134,14 +130,14 @@ impl RowStore for EmbeddedStore {
         }
     }
 
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>> {
         self.shared.check()?;
         // This needs no blocking thread: a single row is in memory or, most of the time, in fjall's
         // cache.
         self.shared.projection.row(key)
     }
 
-    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>> {
         /// So few rows need no blocking thread, see `row`.
         const FEW: usize = 32;
         self.shared.check()?;
@@ -158,16 +154,12 @@ impl RowStore for EmbeddedStore {
         .await
     }
 
-    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>, StoreError> {
+    async fn have_rows(&self, partitions: Vec<RowKey>) -> Result<Vec<bool>> {
         self.run_blocking(move |projection| projection.have_rows(&partitions))
             .await
     }
 
-    async fn rows_behind(
-        &self,
-        starts: Vec<RowKey>,
-        limit: usize,
-    ) -> Result<Vec<Vec<Row>>, StoreError> {
+    async fn rows_behind(&self, starts: Vec<RowKey>, limit: usize) -> Result<Vec<Vec<Row>>> {
         self.run_blocking(move |projection| {
             let read = |key: &RowKey| {
                 let start = Some(&key.sort[..]);
@@ -185,7 +177,7 @@ impl RowStore for EmbeddedStore {
         after: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<Vec<Row>> {
         let direction = Direction::of(reverse);
         // A single row needs no blocking thread, see `row`. Many callers poll for new data by
         // reading one row.
@@ -203,11 +195,7 @@ impl RowStore for EmbeddedStore {
 
 #[boxed]
 impl MessageLog for EmbeddedStore {
-    async fn open_shard(
-        &self,
-        shard: Shard,
-        epoch: Option<Epoch>,
-    ) -> Result<ShardOpened, StoreError> {
+    async fn open_shard(&self, shard: Shard, epoch: Option<Epoch>) -> Result<ShardOpened> {
         self.shared.check()?;
         if epoch.is_some() {
             return Err(StoreError::Invalid(
@@ -227,19 +215,14 @@ impl MessageLog for EmbeddedStore {
         })
     }
 
-    async fn close_shard(&self, _shard: Shard, _epoch: Epoch) -> Result<(), StoreError> {
+    async fn close_shard(&self, _shard: Shard, _epoch: Epoch) -> Result<()> {
         Ok(())
     }
 
     /// Does nothing: the lock on the data directory excludes other owners.
     fn drop_shard(&self, _shard: Shard, _epoch: Epoch) {}
 
-    async fn raise_id_ceiling(
-        &self,
-        shard: Shard,
-        epoch: Epoch,
-        ceiling: Tick,
-    ) -> Result<Tick, StoreError> {
+    async fn raise_id_ceiling(&self, shard: Shard, epoch: Epoch, ceiling: Tick) -> Result<Tick> {
         self.check_epoch(shard, epoch)?;
         // No scrub ends a segment while the node is stopped. New messages would keep the old ones
         // in it.
@@ -288,7 +271,7 @@ impl MessageLog for EmbeddedStore {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         let queue = QueueKey { instance, queue };
         // Every actor that starts asks for its queues, and most of them are empty.
         if self
@@ -303,11 +286,7 @@ impl MessageLog for EmbeddedStore {
         .await
     }
 
-    async fn processing_count(
-        &self,
-        instance: InstanceId,
-        queue: Queue,
-    ) -> Result<u64, StoreError> {
+    async fn processing_count(&self, instance: InstanceId, queue: Queue) -> Result<u64> {
         self.shared.check()?;
         Ok(self
             .shared
@@ -321,7 +300,7 @@ impl MessageLog for EmbeddedStore {
         queue: Queue,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>)> {
         let queue = QueueKey { instance, queue };
         self.run_blocking(move |projection| projection.expiries(queue, after, limit))
             .await
@@ -332,12 +311,12 @@ impl MessageLog for EmbeddedStore {
         instance: InstanceId,
         until: Timestamp,
         limit: usize,
-    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>), StoreError> {
+    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>)> {
         self.run_blocking(move |projection| projection.scheduled(instance, until, limit))
             .await
     }
 
-    async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
+    async fn backlogs(&self) -> Result<Vec<QueueBacklog>> {
         self.shared.check()?;
         Ok(self.shared.projection.backlogs())
     }
@@ -345,7 +324,7 @@ impl MessageLog for EmbeddedStore {
 
 #[boxed]
 impl MessageQueries for EmbeddedStore {
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>> {
         // Most callers want a message that changed lately. Such a message is in memory, and
         // switching to a blocking thread and back costs several times as much as the read.
         if let Some(projection) = self.free_projection()?
@@ -357,7 +336,7 @@ impl MessageQueries for EmbeddedStore {
             .await
     }
 
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>> {
         let projection = self.free_projection()?;
         let cached = |id: &MessageId| projection?.cached_message(*id);
         let mut messages: Vec<_> = ids.iter().map(cached).collect();
@@ -375,12 +354,12 @@ impl MessageQueries for EmbeddedStore {
         Ok(messages)
     }
 
-    async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
+    async fn list(&self, request: ListRequest) -> Result<ListPage> {
         self.run_blocking(move |projection| projection.list(&request))
             .await
     }
 
-    async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
+    async fn totals(&self, filter: TotalsFilter) -> Result<Totals> {
         self.run_blocking(move |projection| projection.totals(&filter))
             .await
     }
@@ -391,7 +370,7 @@ impl MessageQueries for EmbeddedStore {
         batch: BatchId,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<Vec<(MessageId, Address)>, StoreError> {
+    ) -> Result<Vec<(MessageId, Address)>> {
         self.run_blocking(move |projection| projection.recipients(instance, batch, after, limit))
             .await
     }
@@ -403,7 +382,7 @@ impl ChangeFeed for EmbeddedStore {
         &self.shared.feed_signals
     }
 
-    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>> {
         let (key, from, limit) = (query.key, query.from, query.limit);
         // Webhooks and clients read the feed all the time. As long as they keep up, this needs no
         // blocking thread: new changes are in memory.
@@ -421,16 +400,12 @@ impl ChangeFeed for EmbeddedStore {
 
 #[boxed]
 impl Store for EmbeddedStore {
-    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>> {
         self.run_blocking(move |projection| projection.dated_partitions(table))
             .await
     }
 
-    async fn apply_retention(
-        &self,
-        now: Timestamp,
-        retention: Duration,
-    ) -> Result<u32, StoreError> {
+    async fn apply_retention(&self, now: Timestamp, retention: Duration) -> Result<u32> {
         let below = self.shared.projection.retention_boundary(now - retention);
         let before = self.shared.projection.kept_periods();
         self.write_internal(Record::ApplyRetention(below)).await?;
@@ -456,7 +431,7 @@ impl Store for EmbeddedStore {
         Ok(dropped)
     }
 
-    async fn scrub(&self) -> Result<(), StoreError> {
+    async fn scrub(&self) -> Result<()> {
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
         let dir = self.dir.clone();
         let scrubbed = zajil_tasks::spawn_blocking(move || {
@@ -477,7 +452,7 @@ impl Store for EmbeddedStore {
         Some(&*self.shared.projection)
     }
 
-    async fn backup(&self, file: &Path) -> Result<(), StoreError> {
+    async fn backup(&self, file: &Path) -> Result<()> {
         self.shared.check()?;
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
         let (dir, file) = (self.dir.clone(), file.to_owned());
@@ -504,7 +479,7 @@ impl Store for EmbeddedStore {
         }
     }
 
-    async fn close(&self) -> Result<(), StoreError> {
+    async fn close(&self) -> Result<()> {
         // This blocks the thread until the last group and the last flush are written. That is
         // harmless, because no other work is left.
         self.stop();

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use zajil_storage::{
-    Condition, DiskPressure, RowStore as _, RowWrite, StoreError, Table, WriteResult,
+    Condition, DiskPressure, Result, RowStore as _, RowWrite, StoreError, Table, WriteResult,
 };
 
 use super::EmbeddedStore;
@@ -25,10 +25,7 @@ impl EmbeddedStore {
             && self.shared.projection.kv().is_ready()
     }
 
-    pub(super) async fn write_unlogged(
-        &self,
-        rows: Vec<RowWrite>,
-    ) -> Result<WriteResult, StoreError> {
+    pub(super) async fn write_unlogged(&self, rows: Vec<RowWrite>) -> Result<WriteResult> {
         let shared = Arc::clone(&self.shared);
         let written = zajil_tasks::spawn_blocking(move || {
             let writes = rows.into_iter().map(|row| KvWrite {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use zajil_storage::{RowKey, StoreError};
+use zajil_storage::{Result, RowKey};
 
 use super::format::{Lock, Plan};
 use super::{
@@ -28,7 +28,7 @@ pub(crate) struct Sweep {
 
 impl Sweep {
     /// Finishes the intents that have been unfinished since the previous run.
-    pub(crate) async fn run(&mut self, db: &dyn Partitions) -> Result<(), StoreError> {
+    pub(crate) async fn run(&mut self, db: &dyn Partitions) -> Result<()> {
         let found = BTreeSet::from_iter(db.unfinished_intents().await?);
         let abandoned = Vec::from_iter(found.intersection(&self.seen).copied());
         self.seen = found;
@@ -37,7 +37,7 @@ impl Sweep {
 }
 
 /// Finishes all intents, also those of live writers. Returns whether none of them remains.
-pub(crate) async fn finish_all(db: &dyn Partitions) -> Result<bool, StoreError> {
+pub(crate) async fn finish_all(db: &dyn Partitions) -> Result<bool> {
     let found = db.unfinished_intents().await?;
     finish_each(db, &found).await?;
     let left = db.unfinished_intents().await?;
@@ -45,10 +45,7 @@ pub(crate) async fn finish_all(db: &dyn Partitions) -> Result<bool, StoreError> 
 }
 
 /// Returns the value of a row as soon as it has no lock. Takes over from a writer that is too slow.
-pub(crate) async fn unlocked_value(
-    db: &dyn Partitions,
-    key: &RowKey,
-) -> Result<Option<Vec<u8>>, StoreError> {
+pub(crate) async fn unlocked_value(db: &dyn Partitions, key: &RowKey) -> Result<Option<Vec<u8>>> {
     let (mut holder, mut pause) = (None, FIRST_WAIT);
     for _ in 0..MAX_LOOKS {
         let row = db.read(key).await?;
@@ -70,10 +67,7 @@ pub(crate) async fn unlocked_value(
     Err(contended())
 }
 
-pub(super) async fn unfinished(
-    db: &dyn Partitions,
-    id: IntentId,
-) -> Result<Option<Intent>, StoreError> {
+pub(super) async fn unfinished(db: &dyn Partitions, id: IntentId) -> Result<Option<Intent>> {
     let stored = db.intent_in(id.slot()).await?;
     Ok(stored.filter(|intent| intent.id == id && !intent.is_finished()))
 }
@@ -84,7 +78,7 @@ pub(super) async fn decide(
     db: &dyn Partitions,
     open: &Intent,
     decided: Intent,
-) -> Result<Option<Intent>, StoreError> {
+) -> Result<Option<Intent>> {
     let mut error = contended();
     for attempt in 0..MAX_ATTEMPTS {
         match db.swap_intent(Some(open), &decided).await {
@@ -101,7 +95,7 @@ pub(super) async fn decide(
 }
 
 /// Writes the rows that need no lock. Only the plan of a committed intent has any.
-pub(super) async fn write_plain_rows(db: &dyn Partitions, plan: &Plan) -> Result<(), StoreError> {
+pub(super) async fn write_plain_rows(db: &dyn Partitions, plan: &Plan) -> Result<()> {
     if plan.plain.is_empty() {
         return Ok(());
     }
@@ -114,7 +108,7 @@ pub(super) async fn release(
     intent: &Intent,
     state: State,
     rows: &[(RowKey, StoredRow)],
-) -> Result<(), StoreError> {
+) -> Result<()> {
     unlock(db, intent.id, state, rows).await?;
     let finished = Intent {
         id: intent.id,
@@ -132,7 +126,7 @@ pub(super) async fn unlock(
     id: IntentId,
     state: State,
     rows: &[(RowKey, StoredRow)],
-) -> Result<(), StoreError> {
+) -> Result<()> {
     for partition in rows.chunk_by(|one, other| is_same_partition(&one.0, &other.0)) {
         unlock_partition(db, id, state, partition.to_vec()).await?;
     }
@@ -144,7 +138,7 @@ async fn unlock_partition(
     id: IntentId,
     state: State,
     mut rows: Vec<(RowKey, StoredRow)>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let mut error = contended();
     for attempt in 0..MAX_ATTEMPTS {
         let mut swaps = Vec::new();
@@ -172,7 +166,7 @@ async fn unlock_partition(
 }
 
 /// Returns the first error, after all intents have had their turn.
-async fn finish_each(db: &dyn Partitions, ids: &[IntentId]) -> Result<(), StoreError> {
+async fn finish_each(db: &dyn Partitions, ids: &[IntentId]) -> Result<()> {
     let mut first = Ok(());
     for id in ids {
         let finished = match unfinished(db, *id).await {
@@ -185,7 +179,7 @@ async fn finish_each(db: &dyn Partitions, ids: &[IntentId]) -> Result<(), StoreE
 }
 
 /// Finishes the intent of another writer, and cancels it first if it is open.
-async fn take_over(db: &dyn Partitions, mut intent: Intent) -> Result<(), StoreError> {
+async fn take_over(db: &dyn Partitions, mut intent: Intent) -> Result<()> {
     if intent.state == State::Open {
         let cancelled = Intent {
             state: State::Cancelled,
@@ -204,10 +198,7 @@ async fn take_over(db: &dyn Partitions, mut intent: Intent) -> Result<(), StoreE
     release(db, &intent, intent.state, &rows).await
 }
 
-async fn read_each(
-    db: &dyn Partitions,
-    keys: Vec<RowKey>,
-) -> Result<Vec<(RowKey, StoredRow)>, StoreError> {
+async fn read_each(db: &dyn Partitions, keys: Vec<RowKey>) -> Result<Vec<(RowKey, StoredRow)>> {
     let mut rows = Vec::with_capacity(keys.len());
     for key in keys {
         let row = db.read(&key).await?;

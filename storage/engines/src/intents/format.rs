@@ -1,6 +1,6 @@
 //! Intents and locks, and their binary formats.
 
-use zajil_storage::{RowKey, RowWrite, StoreError};
+use zajil_storage::{Result, RowKey, RowWrite, StoreError};
 
 use super::StoredRow;
 use crate::codec::read_table;
@@ -29,7 +29,7 @@ pub(crate) enum State {
 }
 
 impl State {
-    pub(crate) fn from_number(number: i8) -> Result<Self, StoreError> {
+    pub(crate) fn from_number(number: i8) -> Result<Self> {
         let mut all = [Self::Open, Self::Committed, Self::Cancelled].into_iter();
         let found = all.find(|state| *state as i8 == number);
         found.ok_or_else(|| StoreError::corrupt("intent", format!("state {number}")))
@@ -76,7 +76,7 @@ impl Plan {
         out
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
         let (mut reader, mut plan) = (
             Reader::versioned("intent", VERSION, bytes)?,
             Self::default(),
@@ -122,7 +122,7 @@ impl Lock {
         }
     }
 
-    pub(super) fn of(row: &StoredRow) -> Result<Option<Self>, StoreError> {
+    pub(super) fn of(row: &StoredRow) -> Result<Option<Self>> {
         let Some(bytes) = &row.lock else {
             return Ok(None);
         };
@@ -155,7 +155,7 @@ fn put_key(out: &mut Vec<u8>, key: &RowKey) {
     varint::put_bytes(out, &key.sort);
 }
 
-fn read_key(reader: &mut Reader<'_>) -> Result<RowKey, StoreError> {
+fn read_key(reader: &mut Reader<'_>) -> Result<RowKey> {
     let table = read_table(reader)?;
     Ok(RowKey::new(table, reader.bytes()?, reader.bytes()?))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use zajil_storage::{RowKey, RowWrite, StoreError};
+use zajil_storage::{Result, RowKey, RowWrite, StoreError};
 use zajil_tasks::boxed;
 
 use super::{Intent, IntentId};
@@ -10,7 +10,7 @@ use super::{Intent, IntentId};
 /// A database. Its reads see every acknowledged write.
 #[boxed]
 pub(crate) trait Partitions: Send + Sync {
-    async fn read(&self, key: &RowKey) -> Result<StoredRow, StoreError>;
+    async fn read(&self, key: &RowKey) -> Result<StoredRow>;
 
     /// Writes rows of one partition if every condition holds and none of them is locked.
     async fn write_unlocked(&self, rows: &[RowWrite]) -> Swapped;
@@ -19,15 +19,15 @@ pub(crate) trait Partitions: Send + Sync {
     async fn swap(&self, swaps: &[Swap]) -> Swapped;
 
     /// Writes plain rows of any partitions. The highest timestamp wins.
-    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<(), StoreError>;
+    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<()>;
 
     /// Returns the latest intent in a slot, or `None` if the slot was never used.
-    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>, StoreError>;
+    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>>;
 
     /// Stores an intent if its slot still has the id and the state of `before`.
     async fn swap_intent(&self, before: Option<&Intent>, after: &Intent) -> Swapped;
 
-    async fn unfinished_intents(&self) -> Result<Vec<IntentId>, StoreError>;
+    async fn unfinished_intents(&self) -> Result<Vec<IntentId>>;
 
     /// Returns a timestamp for [`Self::put`], higher than all before.
     fn stamp(&self) -> i64;

@@ -1,6 +1,6 @@
 //! Reads of locked rows. A reader never waits for a writer, and never cancels a write.
 
-use zajil_storage::{Row, RowKey, StoreError};
+use zajil_storage::{Result, Row, RowKey, StoreError};
 
 use super::finish::{unfinished, unlock, write_plain_rows};
 use super::format::{Lock, Plan};
@@ -11,7 +11,7 @@ pub(crate) async fn visible_value(
     db: &dyn Partitions,
     key: &RowKey,
     mut row: StoredRow,
-) -> Result<Option<Vec<u8>>, StoreError> {
+) -> Result<Option<Vec<u8>>> {
     for _ in 0..MAX_ATTEMPTS {
         let Some(lock) = Lock::of(&row)? else {
             return Ok(row.value);
@@ -43,7 +43,7 @@ pub(crate) async fn add_locked(
     db: &dyn Partitions,
     rows: &mut Vec<Row>,
     locked: Vec<(RowKey, StoredRow)>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     for (key, row) in locked {
         let value = visible_value(db, &key, row).await?;
         rows.extend(value.map(|value| Row { key, value }));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, WriteResult, is_violated};
+use zajil_storage::{Condition, Result, RowKey, RowWrite, StoreError, WriteResult, is_violated};
 
 use super::finish::{decide, release, unlock, unlocked_value, write_plain_rows};
 use super::format::{Lock, Plan};
@@ -26,10 +26,7 @@ pub(crate) struct Prepared<'a> {
 
 /// Each attempt has an intent of its own, and holds no lock while it waits for another write. So
 /// writes cannot wait for each other in a circle.
-pub(super) async fn write(
-    db: &dyn Partitions,
-    rows: &[RowWrite],
-) -> Result<WriteResult, StoreError> {
+pub(super) async fn write(db: &dyn Partitions, rows: &[RowWrite]) -> Result<WriteResult> {
     let mut last = None;
     for attempt in 0..MAX_ATTEMPTS {
         if attempt > 1 {
@@ -59,7 +56,7 @@ async fn old_values(
     db: &dyn Partitions,
     rows: &[RowWrite],
     is_guessed: bool,
-) -> Result<Result<OldValues, WriteResult>, StoreError> {
+) -> Result<Result<OldValues, WriteResult>> {
     let mut old = OldValues::new();
     for (index, row) in rows.iter().enumerate() {
         if needs_no_lock(row) {
@@ -92,7 +89,7 @@ impl<'a> Prepared<'a> {
         db: &'a dyn Partitions,
         rows: &[RowWrite],
         old: OldValues,
-    ) -> Result<Result<Self, Swapped>, StoreError> {
+    ) -> Result<Result<Self, Swapped>> {
         let mut plan = Plan {
             locked: old.keys().cloned().collect(),
             ..Plan::default()
@@ -128,7 +125,7 @@ impl<'a> Prepared<'a> {
     }
 
     /// Returns false if another node has cancelled the write.
-    pub(crate) async fn commit(mut self) -> Result<bool, StoreError> {
+    pub(crate) async fn commit(mut self) -> Result<bool> {
         let (db, id) = (self.db, self.open.id);
         // Take the timestamp while the rows are locked, so that it is in the order of their changes.
         self.plan.stamp = db.stamp();
@@ -155,13 +152,13 @@ impl<'a> Prepared<'a> {
     }
 
     /// Needs no decision first, because only this writer could commit.
-    pub(crate) async fn cancel(self) -> Result<(), StoreError> {
+    pub(crate) async fn cancel(self) -> Result<()> {
         release(self.db, &self.open, State::Cancelled, &self.locked).await
     }
 }
 
 /// Stores an open intent in a free slot.
-async fn begin(db: &dyn Partitions, plan: Vec<u8>) -> Result<Intent, StoreError> {
+async fn begin(db: &dyn Partitions, plan: Vec<u8>) -> Result<Intent> {
     let mut error = StoreError::Overloaded;
     for _ in 0..MAX_ATTEMPTS {
         let open = Intent {

@@ -1,6 +1,6 @@
 //! Conditional writes within one partition. They need no intent, and usually a single request.
 
-use zajil_storage::{Condition, RowWrite, StoreError, WriteResult, is_violated};
+use zajil_storage::{Condition, Result, RowWrite, StoreError, WriteResult, is_violated};
 
 use super::{MAX_ATTEMPTS, Partitions, Swapped, backoff, contended, unlocked_value};
 
@@ -12,10 +12,7 @@ enum Attempt {
 }
 
 /// Writes rows of one partition if every condition holds.
-pub(super) async fn write(
-    db: &dyn Partitions,
-    rows: &[RowWrite],
-) -> Result<WriteResult, StoreError> {
+pub(super) async fn write(db: &dyn Partitions, rows: &[RowWrite]) -> Result<WriteResult> {
     let mut last = None;
     for number in 0..MAX_ATTEMPTS {
         match attempt(db, rows).await? {
@@ -31,7 +28,7 @@ pub(super) async fn write(
 pub(super) async fn first_conflict(
     db: &dyn Partitions,
     rows: &[RowWrite],
-) -> Result<Option<WriteResult>, StoreError> {
+) -> Result<Option<WriteResult>> {
     for row in rows.iter().filter(|row| has_condition(row)) {
         let current = unlocked_value(db, &row.key).await?;
         if is_violated(&row.condition, current.as_deref()) {
@@ -42,7 +39,7 @@ pub(super) async fn first_conflict(
     Ok(None)
 }
 
-async fn attempt(db: &dyn Partitions, rows: &[RowWrite]) -> Result<Attempt, StoreError> {
+async fn attempt(db: &dyn Partitions, rows: &[RowWrite]) -> Result<Attempt> {
     let mut sent = rows.to_vec();
     if !rows.iter().any(has_condition) {
         // With a condition, a request that arrives late does not replace a newer value.
@@ -70,7 +67,7 @@ async fn resolve_lost_write(
     db: &dyn Partitions,
     rows: &[RowWrite],
     error: StoreError,
-) -> Result<Attempt, StoreError> {
+) -> Result<Attempt> {
     let (mut is_there, mut may_be_repeated) = (true, true);
     for row in rows {
         let current = unlocked_value(db, &row.key).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use parking_lot::RwLock;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 
@@ -16,7 +16,7 @@ pub(crate) struct MapKv {
 }
 
 impl Kv for MapKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         let spaces = self.spaces.read();
         Ok(spaces.get(&space).and_then(|map| map.get(key)).cloned())
     }
@@ -27,7 +27,7 @@ impl Kv for MapKv {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         if range.from >= range.to {
             return Ok(());
         }
@@ -45,7 +45,7 @@ impl Kv for MapKv {
         Ok(())
     }
 
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()> {
         let mut spaces = self.spaces.write();
         for write in writes {
             let map = spaces.entry(write.space).or_default();
@@ -66,7 +66,7 @@ impl Kv for MapKv {
         numbers.collect()
     }
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+    fn drop_period(&self, period: u32) -> Result<()> {
         self.spaces.write().remove(&KvSpace::Period(period));
         Ok(())
     }

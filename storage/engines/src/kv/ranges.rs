@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::{Direction, KeyRange, Kv, KvSpace, Visit};
 
@@ -10,11 +10,7 @@ use super::{Direction, KeyRange, Kv, KvSpace, Visit};
 const MAX_SKIPPED: usize = 8;
 
 /// Visits the keys of ranges of the main space. The ranges must ascend, and must not overlap.
-pub(crate) fn scan(
-    kv: &impl Kv,
-    mut ranges: &[KeyRange],
-    visit: Visit<'_>,
-) -> Result<(), StoreError> {
+pub(crate) fn scan(kv: &impl Kv, mut ranges: &[KeyRange], visit: Visit<'_>) -> Result<()> {
     while let Some((first, last)) = ranges.first().zip(ranges.last()) {
         let all = KeyRange {
             from: first.from.clone(),

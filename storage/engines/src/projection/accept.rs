@@ -10,7 +10,7 @@ use zajil_model::id::MessageId;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Message};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::apply::Applier;
 use super::block::{Block, Slot};
@@ -29,12 +29,7 @@ enum BlockPlacement {
 }
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
-    pub(super) fn accept(
-        &mut self,
-        lsn: u64,
-        len: u32,
-        chunk: Arc<Chunk>,
-    ) -> Result<(), StoreError> {
+    pub(super) fn accept(&mut self, lsn: u64, len: u32, chunk: Arc<Chunk>) -> Result<()> {
         let queue = QueueKey {
             instance: chunk.instance,
             queue: chunk.queue,
@@ -77,7 +72,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         queue: QueueKey,
         first: MessageId,
         count: u32,
-    ) -> Result<BlockPlacement, StoreError> {
+    ) -> Result<BlockPlacement> {
         let Some(head) = self.head(queue)? else {
             return Ok(BlockPlacement::Between(None, None));
         };
@@ -111,7 +106,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         queue: QueueKey,
         chunk: &Chunk,
         placement: &BlockPlacement,
-    ) -> Result<BlockKey, StoreError> {
+    ) -> Result<BlockKey> {
         let (first, key_of) = (chunk.first, |first| BlockKey { queue, first });
         let (prev, next) = match *placement {
             BlockPlacement::Block(key) => return self.block(key).map(|_| key),
@@ -153,7 +148,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         BlockKey { queue, first }: BlockKey,
         slot: &Slot,
         last: MessageId,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let scheduled = slot.states.as_ref().map_or(0, |states| {
             states
                 .iter()

@@ -6,7 +6,7 @@
 
 use parking_lot::RwLockWriteGuard;
 use zajil_model::id::AccountId;
-use zajil_storage::{Cursor, FeedItem, FeedKey, FeedStream, StatusChange, StoreError};
+use zajil_storage::{Cursor, FeedItem, FeedKey, FeedStream, Result, StatusChange};
 
 use super::Projection;
 use super::change_states::Undated;
@@ -49,7 +49,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
     }
 
     /// Applies the record at `lsn`, whose payload has `len` bytes.
-    pub(super) fn apply(&mut self, lsn: u64, len: u32, record: Record) -> Result<(), StoreError> {
+    pub(super) fn apply(&mut self, lsn: u64, len: u32, record: Record) -> Result<()> {
         (self.record, self.within) = (lsn, 0);
         let applied = match record {
             Record::Accept(chunk) => self.accept(lsn, len, chunk),
@@ -85,10 +85,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
     }
 
     /// Releases the lock, reads from the key-value store, and acquires the lock again.
-    pub(super) fn without_lock<T>(
-        &mut self,
-        read: impl FnOnce(&K) -> Result<T, StoreError>,
-    ) -> Result<T, StoreError> {
+    pub(super) fn without_lock<T>(&mut self, read: impl FnOnce(&K) -> Result<T>) -> Result<T> {
         let kv = &self.projection.kv;
         RwLockWriteGuard::unlocked(&mut self.state, || read(kv))
     }
@@ -161,7 +158,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
 
     /// Moves the start of the unsettled part of a queue (`QueueHead::low`) if its first block has
     /// no unsettled message left.
-    pub(super) fn settle_block(&mut self, key: BlockKey) -> Result<(), StoreError> {
+    pub(super) fn settle_block(&mut self, key: BlockKey) -> Result<()> {
         if self.block(key)?.is_none_or(|block| block.unsettled > 0) {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::message::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::key::BlockKey;
 use super::state;
@@ -217,11 +217,7 @@ impl Block {
         out
     }
 
-    pub(crate) fn decode(
-        key: BlockKey,
-        index: &[u8],
-        states: Option<&[u8]>,
-    ) -> Result<Self, StoreError> {
+    pub(crate) fn decode(key: BlockKey, index: &[u8], states: Option<&[u8]>) -> Result<Self> {
         let mut reader = Reader::new("block", index);
         if reader.byte()? != INDEX_VERSION {
             return Err(reader.fault("unknown version"));
@@ -263,7 +259,7 @@ impl Block {
         Ok(block)
     }
 
-    fn read_states(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+    fn read_states(&mut self, bytes: &[u8]) -> Result<()> {
         let mut reader = Reader::new("states", bytes);
         if reader.byte()? != STATES_VERSION {
             return Err(reader.fault("unknown version"));

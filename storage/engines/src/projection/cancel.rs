@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::lifecycle::{MessageState, Status};
 use zajil_model::time::Day;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_storage::query::StatusChange;
 
 use super::apply::Applier;
@@ -36,7 +36,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         lsn: u64,
         cancel: &MassCancel,
         is_dated: bool,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let mut pending = PendingCancel {
             lsn,
             queue: cancel.queue,
@@ -83,11 +83,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
 
     /// Counts waiting messages with ids above `last`. There are few, because `last` was the newest
     /// id when the cancel was requested.
-    fn waiting_above(
-        &mut self,
-        queue: QueueKey,
-        last: MessageId,
-    ) -> Result<WaitingByDay, StoreError> {
+    fn waiting_above(&mut self, queue: QueueKey, last: MessageId) -> Result<WaitingByDay> {
         let mut waiting = WaitingByDay::new();
         let mut next = self.head(queue)?.map(|head| head.open);
         while let Some(first) = next {
@@ -115,7 +111,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         queue: QueueKey,
         above: &WaitingByDay,
         cancel: &PendingCancel,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         for day in self.days_of(queue)? {
             let kept = above.get(&day).copied().unwrap_or_default();
             for status in [Status::Scheduled, Status::Pending] {
@@ -140,11 +136,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Applies pending cancels to the states of one chunk. Its block must be in memory.
-    pub(super) fn apply_to_states(
-        &mut self,
-        key: BlockKey,
-        slot_index: usize,
-    ) -> Result<(), StoreError> {
+    pub(super) fn apply_to_states(&mut self, key: BlockKey, slot_index: usize) -> Result<()> {
         let Some(newest) = self
             .state
             .pending_cancels_of(key.queue.instance)
@@ -225,7 +217,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Applies the oldest pending cancel of an instance to the next few blocks, and adds the
     /// cancelled messages to the change feed. Sweeps are log records, so that a replay has the same
     /// result.
-    pub(super) fn apply_next_blocks(&mut self, instance: InstanceId) -> Result<(), StoreError> {
+    pub(super) fn apply_next_blocks(&mut self, instance: InstanceId) -> Result<()> {
         let Some(pending) = self.state.pending_cancels_of(instance).first() else {
             return Ok(());
         };
@@ -266,7 +258,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         queue: QueueKey,
         from: MessageId,
         to: MessageId,
-    ) -> Result<Option<MessageId>, StoreError> {
+    ) -> Result<Option<MessageId>> {
         let mut next = Some(from);
         for _ in 0..SWEEP_BLOCKS {
             let Some(first) = next.filter(|first| *first <= to) else {

@@ -10,7 +10,7 @@ use zajil_model::reports::failure_counts::FailureCount;
 use zajil_model::reports::results::MessageResult;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::query::StatusChange;
-use zajil_storage::{StatusCounts, StoreError};
+use zajil_storage::{Result, StatusCounts};
 
 use super::apply::Applier;
 use super::block::Block;
@@ -160,10 +160,7 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Applies changes in order. Ignores those of unknown messages.
-    pub(super) fn change_states(
-        &mut self,
-        mut changes: &[impl StateChange],
-    ) -> Result<(), StoreError> {
+    pub(super) fn change_states(&mut self, mut changes: &[impl StateChange]) -> Result<()> {
         while let Some(first) = changes.first() {
             let done = match self.find_changed(first)? {
                 Some((key, slot_index)) => self.change_run(key, slot_index, changes)?,
@@ -177,10 +174,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Loads the block of a message, and applies pending mass cancels to its chunk. Returns the
     /// block and the index of the chunk, or `None` if the change has no effect. So repeated
     /// outcomes do not make a flush write the block again.
-    fn find_changed(
-        &mut self,
-        change: &impl StateChange,
-    ) -> Result<Option<(BlockKey, usize)>, StoreError> {
+    fn find_changed(&mut self, change: &impl StateChange) -> Result<Option<(BlockKey, usize)>> {
         let Some(key) = self.locate(change.id())? else {
             return Ok(None);
         };
@@ -212,7 +206,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         key: BlockKey,
         slot_index: usize,
         changes: &[impl StateChange],
-    ) -> Result<usize, StoreError> {
+    ) -> Result<usize> {
         let Some(block) = self.state.block_mut(key) else {
             return Ok(1);
         };
@@ -250,12 +244,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Counts failures and results by their kind, and messages that the channel holds back.
-    fn count_details(
-        &mut self,
-        queue: QueueKey,
-        day: Day,
-        effects: &RunEffects,
-    ) -> Result<(), StoreError> {
+    fn count_details(&mut self, queue: QueueKey, day: Day, effects: &RunEffects) -> Result<()> {
         let of_day = self.day_counts(queue, day)?;
         of_day.held_back = of_day.held_back.saturating_add_signed(effects.held_back);
         effects
@@ -281,12 +270,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(())
     }
 
-    fn move_counts(
-        &mut self,
-        queue: QueueKey,
-        day: Day,
-        effects: &RunEffects,
-    ) -> Result<(), StoreError> {
+    fn move_counts(&mut self, queue: QueueKey, day: Day, effects: &RunEffects) -> Result<()> {
         if let Some(head) = self.head(queue)? {
             for status in Status::ALL {
                 head.add(status, effects.entered[status as usize]);

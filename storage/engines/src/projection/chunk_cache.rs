@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use zajil_model::message::{Chunk, Payload};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 mod cached_message;
 
 /// Log from which chunks are read. A chunk contains messages that were accepted together.
 pub(crate) trait ChunkSource: Send + Sync + fmt::Debug + 'static {
     /// Reads the chunk of the record at `lsn`, whose payload has `len` bytes.
-    fn chunk(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>, StoreError>;
+    fn chunk(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>>;
 }
 
 /// Estimates the memory for a chunk.
@@ -103,7 +103,7 @@ impl<C: ChunkSource> ChunkCache<C> {
         drop(entries);
     }
 
-    pub(crate) fn get(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>, StoreError> {
+    pub(crate) fn get(&self, lsn: u64, len: u32) -> Result<Arc<Chunk>> {
         if let Some(chunk) = self.entries.lock().chunks.get(&lsn) {
             return Ok(Arc::clone(chunk));
         }

@@ -11,7 +11,7 @@ use zajil_model::time::Day;
 use zajil_storage::query::{
     Breakdown, Figures, Origin, Totals, TotalsFilter, add_counts, price_day,
 };
-use zajil_storage::{CohortBacklog, QueueBacklog, StatusCounts, StoreError};
+use zajil_storage::{CohortBacklog, QueueBacklog, Result, StatusCounts};
 
 use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
@@ -64,7 +64,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         spans: &[QueueSpan],
         by_sending: bool,
-    ) -> Result<CountsByDay, StoreError> {
+    ) -> Result<CountsByDay> {
         self.counts_of_days(spans, by_sending, &|_| true)
     }
 
@@ -73,7 +73,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         spans: &[QueueSpan],
         by_sending: bool,
         is_wanted: &dyn Fn(Day) -> bool,
-    ) -> Result<CountsByDay, StoreError> {
+    ) -> Result<CountsByDay> {
         let ranges = Vec::from_iter(
             spans
                 .iter()
@@ -116,7 +116,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         instance: InstanceId,
         batch: BatchId,
-    ) -> Result<Vec<(QueueKey, QueueHead)>, StoreError> {
+    ) -> Result<Vec<(QueueKey, QueueHead)>> {
         let mut keys = vec![QueueKey {
             instance,
             queue: Queue::Part(batch),
@@ -131,7 +131,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         keys.into_iter().filter_map(with_head).collect()
     }
 
-    pub(crate) fn totals(&self, filter: &TotalsFilter) -> Result<Totals, StoreError> {
+    pub(crate) fn totals(&self, filter: &TotalsFilter) -> Result<Totals> {
         let (mut totals, mut breakdown) = (Totals::default(), Breakdown::default());
         // A message may have been sent on another day than that of its counts.
         let is_wanted = |day: Day| match &filter.dated_among {

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
 use zajil_storage::{
-    Blob, Contents, FeedKey, Pages, Row, RowKey, ScanPage, StoreError, StoredChunk, Table,
+    Blob, Contents, FeedKey, Pages, Result, Row, RowKey, ScanPage, StoreError, StoredChunk, Table,
 };
 
 use super::Projection;
@@ -24,7 +24,7 @@ const PAGE_ROWS: usize = 64;
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns every queue that has or had messages.
-    pub(crate) fn queues(&self) -> Result<BTreeSet<QueueKey>, StoreError> {
+    pub(crate) fn queues(&self) -> Result<BTreeSet<QueueKey>> {
         // Read memory before the scan. In the other order, a flush in between could move a head
         // from memory to the key-value store, and neither read would find it.
         let cached: Vec<QueueKey> = self.state.read().heads.keys().copied().collect();
@@ -50,11 +50,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     /// Returns the first id of the oldest block that still exists. A block contains messages that
     /// are stored together. Retention may have deleted earlier ones.
-    pub(super) fn oldest(
-        &self,
-        queue: QueueKey,
-        head: &QueueHead,
-    ) -> Result<Option<MessageId>, StoreError> {
+    pub(super) fn oldest(&self, queue: QueueKey, head: &QueueHead) -> Result<Option<MessageId>> {
         let from = BlockKey {
             queue,
             first: key::lowest(),
@@ -102,10 +98,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Visits every row, ordered by table and partition.
-    pub(crate) fn all_rows(
-        &self,
-        visit: &mut dyn FnMut(Row) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
+    pub(crate) fn all_rows(&self, visit: &mut dyn FnMut(Row) -> Result<()>) -> Result<()> {
         let mut pages = Table::ALL
             .into_iter()
             .flat_map(|table| self.table_rows(table));
@@ -159,7 +152,7 @@ impl<K: Kv, C: ChunkSource> Contents for Projection<K, C> {
         }))
     }
 
-    fn scan_page(&self, from: Option<Blob>) -> Result<ScanPage, StoreError> {
+    fn scan_page(&self, from: Option<Blob>) -> Result<ScanPage> {
         let (mut range, mut page) = (KeyRange::prefix(&[key::ROW]), ScanPage::default());
         if let Some(Blob(from)) = from {
             range.from = from;

@@ -6,7 +6,7 @@ use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::time::Timestamp;
 use zajil_storage::query::{Cursor, StatusChange};
-use zajil_storage::{FeedItem, FeedKey, FeedStream, StoreError};
+use zajil_storage::{FeedItem, FeedKey, FeedStream, Result};
 
 use super::{key, load};
 use crate::codec::events::{put_event, read_event};
@@ -61,7 +61,7 @@ pub(crate) fn encode(changes: &[FeedEntry]) -> Vec<u8> {
     out
 }
 
-pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<FeedEntry>, StoreError> {
+pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<FeedEntry>> {
     let mut reader = Reader::new("change feed", bytes);
     let kind = reader.byte()?;
     if kind != STATUSES && kind != EVENTS {
@@ -86,10 +86,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<FeedEntry>, StoreError> {
     Ok(changes)
 }
 
-fn read_status(
-    reader: &mut Reader<'_>,
-    before: Option<&StatusChange>,
-) -> Result<FeedItem, StoreError> {
+fn read_status(reader: &mut Reader<'_>, before: Option<&StatusChange>) -> Result<FeedItem> {
     let (id, at) = before.map_or((0, 0), |change| {
         (change.id.get() as i64, change.at.as_micros())
     });
@@ -108,7 +105,7 @@ pub(crate) fn read<K: Kv>(
     from: Cursor,
     below: Option<Cursor>,
     limit: usize,
-) -> Result<Vec<FeedEntry>, StoreError> {
+) -> Result<Vec<FeedEntry>> {
     let all = key::feeds(feed);
     let mut start = all.from.clone();
     let before = crate::kv::after_prefix(&key::feed(feed, from.record, from.within));
@@ -153,7 +150,7 @@ pub(crate) fn read<K: Kv>(
 }
 
 /// Returns every account with statuses. Needs one short scan per account.
-pub(crate) fn accounts<K: Kv>(kv: &K) -> Result<Vec<AccountId>, StoreError> {
+pub(crate) fn accounts<K: Kv>(kv: &K) -> Result<Vec<AccountId>> {
     let mut accounts = Vec::new();
     let mut range = key::all_statuses();
     loop {
@@ -189,7 +186,7 @@ pub(crate) fn outdated<K: Kv>(
     first: u64,
     below: u64,
     limit: usize,
-) -> Result<ExpiredEntries, StoreError> {
+) -> Result<ExpiredEntries> {
     let mut expired = ExpiredEntries::default();
     let mut fault = None;
     let range = KeyRange {

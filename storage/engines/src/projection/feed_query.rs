@@ -1,7 +1,7 @@
 //! Pages of the change feed, from memory and from stored rows.
 
 use zajil_model::id::AccountId;
-use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, StoreError};
+use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, Result};
 
 use super::chunk_cache::ChunkSource;
 use super::feed::FeedEntry;
@@ -30,7 +30,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         key: FeedKey,
         from: Option<Cursor>,
         limit: usize,
-    ) -> Result<ChangePage<FeedItem>, StoreError> {
+    ) -> Result<ChangePage<FeedItem>> {
         let tail = self.feed_tail(key, from, limit)?;
         let stored = match tail.stored {
             Some((start, below)) => feed::read(&self.kv, key, start, below, limit)?,
@@ -45,7 +45,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         key: FeedKey,
         from: Option<Cursor>,
         limit: usize,
-    ) -> Result<Option<ChangePage<FeedItem>>, StoreError> {
+    ) -> Result<Option<ChangePage<FeedItem>>> {
         let tail = self.feed_tail(key, from, limit)?;
         Ok(tail
             .stored
@@ -53,12 +53,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             .then(|| self.feed_page(tail, Vec::new())))
     }
 
-    fn feed_tail(
-        &self,
-        key: FeedKey,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<FeedTail, StoreError> {
+    fn feed_tail(&self, key: FeedKey, from: Option<Cursor>, limit: usize) -> Result<FeedTail> {
         let state = self.state.read();
         let feed_range = state.feed_ranges.get(&key);
         let begins = Cursor {

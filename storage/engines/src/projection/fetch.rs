@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::apply::Applier;
 use super::block::Block;
@@ -20,7 +20,7 @@ use crate::kv::Kv;
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Returns the block that contains an id.
-    pub(super) fn locate(&mut self, id: MessageId) -> Result<Option<BlockKey>, StoreError> {
+    pub(super) fn locate(&mut self, id: MessageId) -> Result<Option<BlockKey>> {
         if let Some(key) = self.state.locate(id) {
             return Ok(Some(key));
         }
@@ -29,11 +29,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Returns the last block of a queue that begins at or before an id.
-    pub(super) fn seek(
-        &mut self,
-        queue: QueueKey,
-        id: MessageId,
-    ) -> Result<Option<BlockKey>, StoreError> {
+    pub(super) fn seek(&mut self, queue: QueueKey, id: MessageId) -> Result<Option<BlockKey>> {
         let from = BlockKey {
             queue,
             first: key::lowest(),
@@ -45,7 +41,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(cached.max(cold))
     }
 
-    pub(super) fn block(&mut self, key: BlockKey) -> Result<Option<Arc<Block>>, StoreError> {
+    pub(super) fn block(&mut self, key: BlockKey) -> Result<Option<Arc<Block>>> {
         let applied = self.state.applied;
         if let Some(cached) = self.state.blocks.get_mut(&key) {
             cached.touched = applied;
@@ -61,7 +57,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(Some(Arc::new(block)))
     }
 
-    pub(super) fn head(&mut self, key: QueueKey) -> Result<Option<&mut QueueHead>, StoreError> {
+    pub(super) fn head(&mut self, key: QueueKey) -> Result<Option<&mut QueueHead>> {
         if !self.state.heads.contains_key(&key) {
             if self.is_deleted(&key::head(key)) {
                 return Ok(None);
@@ -74,11 +70,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(self.state.heads.get_mut(&key))
     }
 
-    pub(super) fn day_counts(
-        &mut self,
-        queue: QueueKey,
-        day: Day,
-    ) -> Result<&mut DayCounts, StoreError> {
+    pub(super) fn day_counts(&mut self, queue: QueueKey, day: Day) -> Result<&mut DayCounts> {
         if !self.state.counts_by_day.contains_key(&(queue, day)) {
             let stored = match self.is_deleted(&key::totals(queue, day)) {
                 true => None,
@@ -96,7 +88,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Returns the days for which a queue has counts.
-    pub(super) fn days_of(&mut self, queue: QueueKey) -> Result<Vec<Day>, StoreError> {
+    pub(super) fn days_of(&mut self, queue: QueueKey) -> Result<Vec<Day>> {
         let range = (queue, Day(i32::MIN))..=(queue, Day(i32::MAX));
         // Read memory before the scan. In the other order, a flush in between could move counts
         // from memory to the key-value store, and neither read would find them.
@@ -109,7 +101,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(days.into_iter().collect())
     }
 
-    pub(super) fn queues_of(&mut self, instance: InstanceId) -> Result<Vec<QueueKey>, StoreError> {
+    pub(super) fn queues_of(&mut self, instance: InstanceId) -> Result<Vec<QueueKey>> {
         let mut queues = self.without_lock(|kv| load::heads(kv, &[instance]))?;
         queues.extend(
             self.state

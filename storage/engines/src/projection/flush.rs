@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use zajil_model::time::Day;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::block::Block;
 use super::chunk_cache::ChunkSource;
@@ -125,7 +125,7 @@ impl FlushBatch {
         newest: &mut NewestRows,
         roots: &Roots,
         pause: &dyn Fn(),
-    ) -> Result<Vec<KvWrite>, StoreError> {
+    ) -> Result<Vec<KvWrite>> {
         let main = |key, value| KvWrite {
             space: KvSpace::Main,
             key,
@@ -194,7 +194,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// # Errors
     /// The key-value store failed. The collected changes are lost, and the projection must not be
     /// used any more.
-    pub(crate) fn flush(&self) -> Result<u64, StoreError> {
+    pub(crate) fn flush(&self) -> Result<u64> {
         self.write_out(&mut self.flushes.lock(), None)
     }
 
@@ -203,15 +203,11 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     ///
     /// # Errors
     /// See [`flush`](Self::flush).
-    pub(crate) fn flush_in_steps(&self, pause: &dyn Fn()) -> Result<u64, StoreError> {
+    pub(crate) fn flush_in_steps(&self, pause: &dyn Fn()) -> Result<u64> {
         self.write_out(&mut self.flushes.lock(), Some(pause))
     }
 
-    fn write_out(
-        &self,
-        newest: &mut NewestRows,
-        pause: Option<&dyn Fn()>,
-    ) -> Result<u64, StoreError> {
+    fn write_out(&self, newest: &mut NewestRows, pause: Option<&dyn Fn()>) -> Result<u64> {
         let nothing_half_applied = self.is_consistent.lock();
         if !*nothing_half_applied {
             return Err(PARTIAL_APPEND);

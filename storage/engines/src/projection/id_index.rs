@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use zajil_model::id::{MessageId, Shard};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::key::{self, BlockKey, QueueKey};
 use crate::codec::varint::{self, Reader};
@@ -52,7 +52,7 @@ fn encode(entries: &[IdIndexEntry]) -> Vec<u8> {
     out
 }
 
-fn decode(bytes: &[u8]) -> Result<Vec<IdIndexEntry>, StoreError> {
+fn decode(bytes: &[u8]) -> Result<Vec<IdIndexEntry>> {
     let mut reader = Reader::versioned("shard index", VERSION, bytes)?;
     let count = reader.small()? as usize;
     let mut entries = Vec::with_capacity(count.min(ROW_ENTRIES));
@@ -81,12 +81,7 @@ fn decode(bytes: &[u8]) -> Result<Vec<IdIndexEntry>, StoreError> {
 }
 
 /// Returns the last row of a shard that begins at `id` or before; empty if there is none.
-fn row_at<K: Kv>(
-    kv: &K,
-    period: u32,
-    shard: Shard,
-    id: MessageId,
-) -> Result<Vec<IdIndexEntry>, StoreError> {
+fn row_at<K: Kv>(kv: &K, period: u32, shard: Shard, id: MessageId) -> Result<Vec<IdIndexEntry>> {
     let mut row = None;
     let range = key::id_index_up_to(shard, id);
     kv.scan(
@@ -102,7 +97,7 @@ fn row_at<K: Kv>(
 }
 
 /// Returns the block that contains an id, from the key-value store.
-pub(crate) fn locate<K: Kv>(kv: &K, id: MessageId) -> Result<Option<BlockKey>, StoreError> {
+pub(crate) fn locate<K: Kv>(kv: &K, id: MessageId) -> Result<Option<BlockKey>> {
     // A chunk is stored in the period (week) of its first id. That may be the period before the one
     // of `id`.
     let period = key::period_of(id);
@@ -129,7 +124,7 @@ pub(crate) fn writes<K: Kv>(
     kv: &K,
     newest_entries: &mut NewestEntries,
     mut fresh: Vec<IdIndexEntry>,
-) -> Result<Vec<KvWrite>, StoreError> {
+) -> Result<Vec<KvWrite>> {
     let period_and_shard =
         |entry: &IdIndexEntry| (key::period_of(entry.first), entry.first.issuing_shard());
     fresh.sort_by_cached_key(|entry| (period_and_shard(entry), entry.first));
@@ -167,7 +162,7 @@ fn merged<K: Kv>(
     period: u32,
     shard: Shard,
     late: &[IdIndexEntry],
-) -> Result<Vec<Vec<IdIndexEntry>>, StoreError> {
+) -> Result<Vec<Vec<IdIndexEntry>>> {
     let mut rows: BTreeMap<MessageId, Vec<IdIndexEntry>> = BTreeMap::new();
     for entry in late {
         let older = row_at(kv, period, shard, entry.first)?;

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use zajil_model::message::lifecycle::{CountedDays, DaysLater, MessageState, Status};
 use zajil_model::reports::results::{MessageResult, MessageResults};
 use zajil_model::time::Day;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_storage::query::Figures;
 
 use super::queue_head::{DayCounts, put_results, read_results};
@@ -87,7 +87,7 @@ impl LaterDays {
         }
     }
 
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, StoreError> {
+    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self> {
         let mut days = BTreeMap::new();
         while reader.skip(LATER_DAY) {
             let (day, mut figures) = (read_days_later(reader)?, Figures::default());

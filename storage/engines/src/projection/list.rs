@@ -7,7 +7,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::{InstanceId, MessageId, SHARD_BITS, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_storage::query::{ListFilter, ListPage, ListRequest, MessageRecord};
 
 use super::block::Slot;
@@ -86,7 +86,7 @@ impl ListBuilder<'_> {
 }
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
-    pub(crate) fn list(&self, request: &ListRequest) -> Result<ListPage, StoreError> {
+    pub(crate) fn list(&self, request: &ListRequest) -> Result<ListPage> {
         let page = self.build_list(request, Some(Vec::new()), usize::MAX)?;
         Ok(ListPage {
             messages: page.messages.unwrap_or_default(),
@@ -96,11 +96,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     /// Lists the ids of the matches among the next `effort` messages. With an effort of 0, the heads
     /// of the queues tell where matches may begin.
-    pub(crate) fn list_step(
-        &self,
-        request: &ListRequest,
-        effort: usize,
-    ) -> Result<ListStep, StoreError> {
+    pub(crate) fn list_step(&self, request: &ListRequest, effort: usize) -> Result<ListStep> {
         Ok(self.build_list(request, None, effort)?.found)
     }
 
@@ -109,7 +105,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         request: &'a ListRequest,
         messages: Option<Vec<MessageRecord>>,
         effort: usize,
-    ) -> Result<ListBuilder<'a>, StoreError> {
+    ) -> Result<ListBuilder<'a>> {
         let before = request.before.unwrap_or_else(key::highest);
         let mut page = ListBuilder {
             request,
@@ -131,7 +127,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Reads the queues from below `before` until the page is full.
-    fn walk_queues(&self, before: MessageId, page: &mut ListBuilder<'_>) -> Result<(), StoreError> {
+    fn walk_queues(&self, before: MessageId, page: &mut ListBuilder<'_>) -> Result<()> {
         let (filter, oldest) = (&page.request.filter, page.oldest_id());
         let Some(below) = before.get().checked_sub(1).and_then(MessageId::new) else {
             return Ok(());
@@ -186,7 +182,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         walk: &mut QueueWalk,
         bound: Option<MessageId>,
         page: &mut ListBuilder<'_>,
-    ) -> Result<bool, StoreError> {
+    ) -> Result<bool> {
         let start = match walk.block {
             Some(block) => Some(block),
             None => self.seek(walk.queue, walk.at)?,
@@ -249,7 +245,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         slot: &Slot,
         index: u32,
         page: &mut ListBuilder<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let id = slot.first.plus(u64::from(index));
         if page.pauses_below(above(id)) {
             return Ok(());
@@ -289,7 +285,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the queues that may contain matches, in ascending order.
-    fn listed_queues(&self, filter: &ListFilter) -> Result<Vec<(QueueKey, QueueHead)>, StoreError> {
+    fn listed_queues(&self, filter: &ListFilter) -> Result<Vec<(QueueKey, QueueHead)>> {
         let mut queues = Vec::new();
         if let Some(batch) = filter.batch {
             // A bulk request also has a batch id. It is one tick below the id of the request's
@@ -319,10 +315,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(queues)
     }
 
-    fn queues_of(
-        &self,
-        instances: &[InstanceId],
-    ) -> Result<BTreeMap<QueueKey, QueueHead>, StoreError> {
+    fn queues_of(&self, instances: &[InstanceId]) -> Result<BTreeMap<QueueKey, QueueHead>> {
         let cached: Vec<(QueueKey, QueueHead)> = {
             let state = self.state.read();
             let heads = instances
@@ -340,7 +333,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         filter: &ListFilter,
         queues: &mut Vec<(QueueKey, QueueHead)>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let mut kept = FxHashSet::default();
         for group in queues.chunks(READ_TOGETHER) {
             let spans = Vec::from_iter(group.iter().map(|(queue, _)| [*queue; 2]));

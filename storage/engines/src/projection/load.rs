@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{Cursor, FeedStream, StoreError};
+use zajil_storage::{Cursor, FeedStream, Result, StoreError};
 
 use super::block::Block;
 use super::feed;
@@ -29,8 +29,8 @@ pub(crate) fn corrupt(what: &'static str) -> StoreError {
 fn collect<K: Kv, T>(
     kv: &K,
     ranges: &[KeyRange],
-    mut make: impl FnMut(&[u8], &[u8]) -> Result<T, StoreError>,
-) -> Result<Vec<T>, StoreError> {
+    mut make: impl FnMut(&[u8], &[u8]) -> Result<T>,
+) -> Result<Vec<T>> {
     let mut made = Vec::new();
     let mut fault = None;
     ranges::scan(kv, ranges, &mut |key, value| match make(key, value) {
@@ -46,7 +46,7 @@ fn collect<K: Kv, T>(
     fault.map_or(Ok(made), Err)
 }
 
-pub(crate) fn block<K: Kv>(kv: &K, key: BlockKey) -> Result<Option<Block>, StoreError> {
+pub(crate) fn block<K: Kv>(kv: &K, key: BlockKey) -> Result<Option<Block>> {
     let space = key::space_of(key.first);
     let Some(index) = kv.get(space, &key::block_index(key))? else {
         return Ok(None);
@@ -56,11 +56,7 @@ pub(crate) fn block<K: Kv>(kv: &K, key: BlockKey) -> Result<Option<Block>, Store
 }
 
 /// Returns the last block of a queue that begins at or before an id.
-pub(crate) fn seek<K: Kv>(
-    kv: &K,
-    queue: QueueKey,
-    id: MessageId,
-) -> Result<Option<BlockKey>, StoreError> {
+pub(crate) fn seek<K: Kv>(kv: &K, queue: QueueKey, id: MessageId) -> Result<Option<BlockKey>> {
     let newest = key::period_of(id);
     let mut block = None;
     for period in kv
@@ -86,7 +82,7 @@ pub(crate) fn seek<K: Kv>(
     Ok(block)
 }
 
-pub(crate) fn head<K: Kv>(kv: &K, key: QueueKey) -> Result<Option<QueueHead>, StoreError> {
+pub(crate) fn head<K: Kv>(kv: &K, key: QueueKey) -> Result<Option<QueueHead>> {
     kv.get(KvSpace::Main, &key::head(key))?
         .map(|bytes| QueueHead::decode(&bytes))
         .transpose()
@@ -96,7 +92,7 @@ pub(crate) fn head<K: Kv>(kv: &K, key: QueueKey) -> Result<Option<QueueHead>, St
 pub(crate) fn heads<K: Kv>(
     kv: &K,
     instances: &[InstanceId],
-) -> Result<BTreeMap<QueueKey, QueueHead>, StoreError> {
+) -> Result<BTreeMap<QueueKey, QueueHead>> {
     let ranges = Vec::from_iter(instances.iter().copied().map(key::heads));
     let heads = collect(kv, &ranges, |key, value| {
         let queue = key::read_head(key).ok_or_else(|| corrupt("head of a queue"))?;
@@ -105,11 +101,7 @@ pub(crate) fn heads<K: Kv>(
     Ok(heads.into_iter().collect())
 }
 
-pub(crate) fn day_counts<K: Kv>(
-    kv: &K,
-    queue: QueueKey,
-    day: Day,
-) -> Result<Option<DayCounts>, StoreError> {
+pub(crate) fn day_counts<K: Kv>(kv: &K, queue: QueueKey, day: Day) -> Result<Option<DayCounts>> {
     let totals = key::totals(queue, day);
     let Some(bytes) = kv.get(KvSpace::Main, &totals)? else {
         return Ok(None);
@@ -126,7 +118,7 @@ pub(crate) fn add_sending_days<K: Kv>(
     kv: &K,
     ranges: &[KeyRange],
     counts_by_day: &mut BTreeMap<(QueueKey, Day), DayCounts>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let ranges = Vec::from_iter(ranges.iter().map(|range| KeyRange {
         from: key::sending_days(&range.from),
         to: key::sending_days(&range.to),
@@ -145,7 +137,7 @@ pub(crate) fn counts_by_day<K: Kv>(
     kv: &K,
     ranges: &[KeyRange],
     is_wanted: &dyn Fn(Day) -> bool,
-) -> Result<BTreeMap<(QueueKey, Day), DayCounts>, StoreError> {
+) -> Result<BTreeMap<(QueueKey, Day), DayCounts>> {
     let counts_by_day = collect(kv, ranges, |key, value| {
         let name = key::read_totals(key).ok_or_else(|| corrupt("totals"))?;
         let of_day = is_wanted(name.1).then(|| DayCounts::decode(value));
@@ -174,7 +166,7 @@ impl ProjectionPosition {
         out
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::versioned("position of the projection", 1, bytes)?;
         let (applied, position) = (reader.number()?, reader.number()?);
         Ok(Self {
@@ -187,7 +179,7 @@ impl ProjectionPosition {
 
 /// Loads all data that must be in memory from the start: queues with unsettled messages, pending
 /// cancels, periods, and the starts of schedules and change feeds.
-pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
+pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState> {
     let mut state = ProjectionState::default();
     if let Some(bytes) = kv.get(KvSpace::Main, key::PROJECTED)? {
         let projected = ProjectionPosition::decode(&bytes)?;
@@ -250,13 +242,13 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
     Ok(state)
 }
 
-fn read_number(value: &[u8]) -> Result<u64, StoreError> {
+fn read_number(value: &[u8]) -> Result<u64> {
     let number = value.try_into().map_err(|_| corrupt("number"))?;
     Ok(u64::from_be_bytes(number))
 }
 
 /// Loads the streams with items, and where each begins.
-fn feed_ranges<K: Kv>(kv: &K, state: &mut ProjectionState) -> Result<(), StoreError> {
+fn feed_ranges<K: Kv>(kv: &K, state: &mut ProjectionState) -> Result<()> {
     let mut starts = collect(kv, &[key::feed_starts()], |key, value| {
         let feed = key::read_feed_start(key).ok_or_else(|| corrupt("change feed"))?;
         Ok((feed, read_number(value)?))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, MessageId, RequestId, SHARD_BITS, Tick};
 use zajil_model::message::{Chunk, Message};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::block::{Block, Slot};
 use super::chunk_cache::ChunkSource;
@@ -21,7 +21,7 @@ use crate::kv::{Direction, KeyRange, Kv, KvSpace, continue_if};
 const CHECKED_TIME: Duration = Duration::from_secs(3 * 86_400);
 
 /// Returns those of some log positions that have no record.
-pub(crate) type FindMissing<'a> = &'a dyn Fn(Vec<u64>) -> Result<Vec<u64>, StoreError>;
+pub(crate) type FindMissing<'a> = &'a dyn Fn(Vec<u64>) -> Result<Vec<u64>>;
 
 #[derive(Debug, Default)]
 pub(crate) struct ChunkCheck {
@@ -66,7 +66,7 @@ impl LostChunk {
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Checks the chunks of all unsettled and all recent messages. The projection must be flushed.
-    pub(crate) fn check_chunks(&self, missing: FindMissing<'_>) -> Result<ChunkCheck, StoreError> {
+    pub(crate) fn check_chunks(&self, missing: FindMissing<'_>) -> Result<ChunkCheck> {
         let state = self.state.read();
         let since = Tick(state.applied >> SHARD_BITS).time() - CHECKED_TIME;
         let live = state.heads.unordered();
@@ -93,11 +93,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Reads the next blocks of a range without their states, and takes them off the range.
-    fn next_indexes(
-        &self,
-        period: u32,
-        rest: &mut KeyRange,
-    ) -> Result<Option<Vec<Block>>, StoreError> {
+    fn next_indexes(&self, period: u32, rest: &mut KeyRange) -> Result<Option<Vec<Block>>> {
         let (space, mut rows) = (KvSpace::Period(period), Vec::new());
         self.kv
             .scan(space, rest, Direction::Up, &mut |name, index| {
@@ -121,7 +117,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         index: &Block,
         missing: FindMissing<'_>,
         check: &mut ChunkCheck,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         check.queues.insert(index.key.queue);
         check.last_id = check.last_id.max(index.last().tick());
         let lost = missing(index.slots.iter().map(|slot| slot.lsn).collect())?;

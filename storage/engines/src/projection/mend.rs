@@ -5,7 +5,7 @@
 //! messages from the release. The blocks have the states of the messages, so they decide.
 
 use zajil_model::id::MessageId;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::apply::Applier;
 use super::block::Block;
@@ -19,7 +19,7 @@ use crate::kv::Kv;
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns whether anything was wrong. All blocks must be flushed, and nothing else may change
     /// the projection meanwhile.
-    pub(crate) fn mend(&self, queue: QueueKey) -> Result<bool, StoreError> {
+    pub(crate) fn mend(&self, queue: QueueKey) -> Result<bool> {
         let stored = self.head(queue)?;
         let (found, is_relinked) = self.recount(queue, stored.as_ref())?;
         let summary = |head: &QueueHead| (head.open, head.last, head.counts);
@@ -51,7 +51,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         queue: QueueKey,
         stored: Option<&QueueHead>,
-    ) -> Result<(Option<QueueHead>, bool), StoreError> {
+    ) -> Result<(Option<QueueHead>, bool)> {
         let cancels = self.pending_cancels_of(queue.instance);
         let (mut found, mut is_relinked, mut next) = (None, false, None);
         let mut current = load::seek(&self.kv, queue, key::highest())?;
@@ -80,12 +80,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok((found, is_relinked))
     }
 
-    fn link(
-        &self,
-        key: BlockKey,
-        prev: Option<MessageId>,
-        next: Option<MessageId>,
-    ) -> Result<(), StoreError> {
+    fn link(&self, key: BlockKey, prev: Option<MessageId>, next: Option<MessageId>) -> Result<()> {
         let mut applier = Applier::new(self);
         applier.block(key)?;
         if let Some(block) = applier.state.block_mut(key) {

@@ -6,7 +6,7 @@ use zajil_model::id::MessageId;
 use zajil_model::message::Queue;
 use zajil_model::message::lifecycle::{DaysLater, MessageEvent, MessageState, Status};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::block::{Slot, is_waiting};
 use crate::codec::varint::{self, Reader};
@@ -73,7 +73,7 @@ impl PendingCancel {
         out
     }
 
-    pub(crate) fn decode(lsn: u64, bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(crate) fn decode(lsn: u64, bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::versioned("mass cancel", VERSION, bytes)?;
         let queue = reader.optional(read_queue)?;
         let last = read_message(&mut reader)?;

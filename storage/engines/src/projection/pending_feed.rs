@@ -5,7 +5,7 @@
 //! copied while the projection is locked.
 
 use rustc_hash::FxHashMap;
-use zajil_storage::{Cursor, FeedKey, StoreError};
+use zajil_storage::{Cursor, FeedKey, Result};
 
 use super::feed::{self, FeedEntry, ROW_CHANGES};
 use super::key;
@@ -61,7 +61,7 @@ impl PendingFeed {
         start: Cursor,
         limit: usize,
         changes: &mut Vec<FeedEntry>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let add = |row: &[FeedEntry], changes: &mut Vec<FeedEntry>| {
             let begin = row.partition_point(|(cursor, _)| *cursor < start);
             let room = limit.saturating_sub(changes.len());
@@ -79,11 +79,7 @@ impl PendingFeed {
     }
 
     /// Adds a few changes to the open row of the stream, if it has one.
-    pub(crate) fn writes(
-        &self,
-        feed: FeedKey,
-        open: &mut OpenRows,
-    ) -> Result<Vec<KvWrite>, StoreError> {
+    pub(crate) fn writes(&self, feed: FeedKey, open: &mut OpenRows) -> Result<Vec<KvWrite>> {
         let write = |first: Cursor, bytes| KvWrite {
             space: KvSpace::Main,
             key: key::feed(feed, first.record, first.within),

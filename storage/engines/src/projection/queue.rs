@@ -7,7 +7,7 @@ use zajil_model::message::lifecycle::Status;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_storage::query::MessageRecord;
-use zajil_storage::{ExpiryRange, QueuedChunk, StoreError};
+use zajil_storage::{ExpiryRange, QueuedChunk, Result};
 
 use super::chunk_cache::{ChunkSource, bytes_of};
 use super::key::{self, BlockKey, QueueKey};
@@ -33,7 +33,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         let Some(head) = self.head(queue)?.filter(|head| head.unsettled() > 0) else {
             return Ok((Vec::new(), None));
         };
@@ -49,7 +49,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         let Some(mut head) = self.head(queue)? else {
             return Ok((Vec::new(), None));
         };
@@ -68,7 +68,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         first: MessageId,
         (after, max_messages, max_bytes): (Option<MessageId>, usize, usize),
         filter: ChunkFilter,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         let cancels = self.pending_cancels_of(queue.instance);
         let mut next = Some(first);
         let mut chunks: Vec<QueuedChunk> = Vec::new();
@@ -118,7 +118,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         queue: QueueKey,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<ExpiryRange>, Option<MessageId>)> {
         let Some(head) = self.head(queue)?.filter(|head| head.unsettled() > 0) else {
             return Ok((Vec::new(), None));
         };
@@ -149,7 +149,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         queue: QueueKey,
         head: &QueueHead,
         after: Option<MessageId>,
-    ) -> Result<MessageId, StoreError> {
+    ) -> Result<MessageId> {
         let Some(after) = after else {
             return Ok(head.low);
         };
@@ -166,7 +166,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         instance: InstanceId,
         until: Timestamp,
         limit: usize,
-    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>), StoreError> {
+    ) -> Result<(Vec<MessageRecord>, Option<Timestamp>)> {
         let mut records = Vec::new();
         let mut range = key::due_messages(instance);
         let (entered, from) = {
@@ -208,7 +208,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         limit: usize,
         records: &mut Vec<MessageRecord>,
         first: &mut Option<Timestamp>,
-    ) -> Result<Option<Timestamp>, StoreError> {
+    ) -> Result<Option<Timestamp>> {
         for (name, indexes) in pairs {
             let (due, chunk) = key::read_due(&name).ok_or_else(|| load::corrupt("schedule"))?;
             first.get_or_insert(due);
@@ -235,7 +235,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         batch: BatchId,
         after: Option<MessageId>,
         limit: usize,
-    ) -> Result<Vec<(MessageId, Address)>, StoreError> {
+    ) -> Result<Vec<(MessageId, Address)>> {
         let (mut unread, mut recipients) = (BTreeMap::new(), Vec::new());
         for (queue, mut head) in self.queues_of_part(instance, batch)? {
             head.low = head.first;

@@ -5,7 +5,7 @@ use zajil_model::message::lifecycle::Status;
 use zajil_model::reports::failure_counts::{FailureCount, FailureCounts};
 use zajil_model::reports::results::ResultCounts;
 use zajil_storage::query::Figures;
-use zajil_storage::{StatusCounts, StoreError};
+use zajil_storage::{Result, StatusCounts};
 
 use super::later_days::LaterDays;
 use super::sending_days::SendingDays;
@@ -88,7 +88,7 @@ impl QueueHead {
         out
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::versioned("head of a queue", VERSION, bytes)?;
         let account = read_account(&mut reader)?;
         let [first, open, low, last] = [
@@ -159,7 +159,7 @@ impl DayCounts {
         out
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::versioned("totals", VERSION, bytes)?;
         let mut of_day = Self::default();
         for count in &mut of_day.counts {
@@ -189,7 +189,7 @@ pub(super) fn put_results(out: &mut Vec<u8>, results: &ResultCounts) {
     }
 }
 
-pub(super) fn read_results(reader: &mut Reader<'_>) -> Result<ResultCounts, StoreError> {
+pub(super) fn read_results(reader: &mut Reader<'_>) -> Result<ResultCounts> {
     let mut results = ResultCounts::default();
     while reader.skip(RESULT) {
         results.add(read_result(reader)?, reader.number()?);

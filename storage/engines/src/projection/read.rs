@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::Queue;
 use zajil_storage::query::MessageRecord;
-use zajil_storage::{Row, RowKey, StoreError, Table};
+use zajil_storage::{Result, Row, RowKey, Table};
 
 use super::block::{Block, Slot};
 use super::chunk_cache::ChunkSource;
@@ -29,7 +29,7 @@ pub(super) type BlockWithCancels = (Arc<Block>, Vec<PendingCancel>);
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Reads a key of the main key space, including unflushed changes.
-    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>> {
         if let Some(value) = self.state.read().overlay.get(key) {
             return Ok(value.cloned());
         }
@@ -42,7 +42,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         range: &KeyRange,
         direction: Direction,
         limit: usize,
-    ) -> Result<Vec<Pair>, StoreError> {
+    ) -> Result<Vec<Pair>> {
         let mut pairs: Vec<Pair> = Vec::new();
         let mut rest = range.clone();
         while pairs.len() < limit && rest.from < rest.to {
@@ -92,12 +92,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(pairs)
     }
 
-    fn stored(
-        &self,
-        range: &KeyRange,
-        direction: Direction,
-        limit: usize,
-    ) -> Result<Vec<Pair>, StoreError> {
+    fn stored(&self, range: &KeyRange, direction: Direction, limit: usize) -> Result<Vec<Pair>> {
         let mut pairs = Vec::new();
         self.kv
             .scan(KvSpace::Main, range, direction, &mut |key, value| {
@@ -107,7 +102,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(pairs)
     }
 
-    pub(crate) fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+    pub(crate) fn row(&self, key: &RowKey) -> Result<Option<Row>> {
         let value = self.get(&key::row(key))?;
         Ok(value.map(|value| Row {
             key: key.clone(),
@@ -123,7 +118,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         start: Option<&[u8]>,
         limit: usize,
         direction: Direction,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<Vec<Row>> {
         let prefix = key::partition(table, partition);
         let mut range = KeyRange::prefix(&prefix);
         if let Some(start) = start {
@@ -143,7 +138,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     /// Returns for each key whether its partition has rows. If the keys are ascending, one read
     /// skips all empty partitions up to the next one with rows.
-    pub(crate) fn have_rows(&self, partitions: &[RowKey]) -> Result<Vec<bool>, StoreError> {
+    pub(crate) fn have_rows(&self, partitions: &[RowKey]) -> Result<Vec<bool>> {
         let prefix = |key: &RowKey| key::partition(key.table, &key.partition);
         let prefixes = Vec::from_iter(partitions.iter().map(prefix));
         let mut found = Vec::with_capacity(prefixes.len());
@@ -165,7 +160,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the block that contains an id. A block contains messages that are stored together.
-    pub(super) fn locate(&self, id: MessageId) -> Result<Option<BlockKey>, StoreError> {
+    pub(super) fn locate(&self, id: MessageId) -> Result<Option<BlockKey>> {
         let retired = {
             let state = self.state.read();
             if let Some(key) = state.locate(id) {
@@ -180,7 +175,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(key.filter(|key| key::period_of(key.first) >= retired))
     }
 
-    pub(super) fn block(&self, key: BlockKey) -> Result<Option<Arc<Block>>, StoreError> {
+    pub(super) fn block(&self, key: BlockKey) -> Result<Option<Arc<Block>>> {
         {
             let state = self.state.read();
             if let Some(cached) = state.blocks.get(&key) {
@@ -198,7 +193,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         self.state.read().pending_cancels_of(instance).to_vec()
     }
 
-    pub(super) fn head(&self, key: QueueKey) -> Result<Option<QueueHead>, StoreError> {
+    pub(super) fn head(&self, key: QueueKey) -> Result<Option<QueueHead>> {
         if let Some(head) = self.state.read().heads.get(&key) {
             return Ok(Some(head.clone()));
         }
@@ -214,7 +209,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         queue: Queue,
         slot: &Slot,
         index: u32,
-    ) -> Result<MessageRecord, StoreError> {
+    ) -> Result<MessageRecord> {
         let state = effective(cancels, queue, slot, index);
         Ok(MessageRecord {
             chunk: self.chunk_cache.get(slot.lsn, slot.len)?,
@@ -224,10 +219,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the block that contains an id, and the pending mass cancels of its instance.
-    pub(super) fn block_with_cancels(
-        &self,
-        id: MessageId,
-    ) -> Result<Option<BlockWithCancels>, StoreError> {
+    pub(super) fn block_with_cancels(&self, id: MessageId) -> Result<Option<BlockWithCancels>> {
         let Some(key) = self.locate(id)? else {
             return Ok(None);
         };
@@ -238,16 +230,13 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(self.block(key)?.map(|block| (block, cancels)))
     }
 
-    pub(crate) fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+    pub(crate) fn message(&self, id: MessageId) -> Result<Option<MessageRecord>> {
         Ok(self.messages(&[id])?.pop().flatten())
     }
 
     /// Returns messages in the order of `ids`. Reads each block and each chunk only once, because
     /// in a cluster every read of uncached data is a database request.
-    pub(crate) fn messages(
-        &self,
-        ids: &[MessageId],
-    ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+    pub(crate) fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>> {
         // In this order, the ids of a chunk are adjacent.
         let by_shard = |id: MessageId| (id.issuing_shard(), id);
         let mut wanted: BTreeSet<_> = ids.iter().copied().map(by_shard).collect();
@@ -279,11 +268,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the last block of a queue that begins at or before an id.
-    pub(super) fn seek(
-        &self,
-        queue: QueueKey,
-        id: MessageId,
-    ) -> Result<Option<MessageId>, StoreError> {
+    pub(super) fn seek(&self, queue: QueueKey, id: MessageId) -> Result<Option<MessageId>> {
         let from = BlockKey {
             queue,
             first: key::lowest(),

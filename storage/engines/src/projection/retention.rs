@@ -10,7 +10,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::MessageId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::dated::Layout;
-use zajil_storage::{DatedPartition, FEED_RETENTION, StoreError, Table};
+use zajil_storage::{DatedPartition, FEED_RETENTION, Result, Table};
 
 use super::apply::Applier;
 use super::chunk_cache::ChunkSource;
@@ -40,7 +40,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Reads one row of each dated partition. They are neighbours, because keys sort by length first.
-    pub(crate) fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+    pub(crate) fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>> {
         let Some(layout) = Layout::of(table) else {
             return Ok(Vec::new());
         };
@@ -60,7 +60,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     ///
     /// The age of a change follows from its log position, because earlier calls have stored log
     /// positions together with the time.
-    pub(crate) fn trim_feed(&self, now: Timestamp) -> Result<bool, StoreError> {
+    pub(crate) fn trim_feed(&self, now: Timestamp) -> Result<bool> {
         let next_record = self.state.read().applied + 1;
         self.flushes.lock().feeds.close_below(next_record);
         let positions = self.scan(&key::log_positions(), Direction::Up, usize::MAX)?;
@@ -69,7 +69,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             let lsn = value.try_into().map_err(|_| corrupt("log position"))?;
             Ok((at, u64::from_be_bytes(lsn)))
         });
-        let mut positions = positions.collect::<Result<Vec<_>, StoreError>>()?;
+        let mut positions = positions.collect::<Result<Vec<_>>>()?;
         // Those of a clock that was ahead would keep new ones from being stored.
         let ahead = positions
             .split_off(positions.partition_point(|(at, _)| *at <= now + POSITION_INTERVAL));
@@ -128,7 +128,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Deletes the periods before `below`. The period of the oldest unsettled message and all later
     /// periods are kept.
-    pub(super) fn retire(&mut self, below: u32) -> Result<(), StoreError> {
+    pub(super) fn retire(&mut self, below: u32) -> Result<()> {
         let below = self
             .state
             .oldest_live_period()
@@ -162,7 +162,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Deletes the heads of queues that have no unsettled message and no id from `end` on.
-    fn retire_heads(&mut self, end: MessageId) -> Result<(), StoreError> {
+    fn retire_heads(&mut self, end: MessageId) -> Result<()> {
         let is_expired = |head: &QueueHead| head.last < end && head.unsettled() == 0;
         // Heads in memory are newer than the stored ones that the scan reads. List them before the
         // scan, because a flush during the scan may evict them.
@@ -198,7 +198,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     }
 
     /// Deletes the counts of days before `first`.
-    fn retire_totals(&mut self, first: Day) -> Result<(), StoreError> {
+    fn retire_totals(&mut self, first: Day) -> Result<()> {
         let mut old: Vec<(QueueKey, Day)> = self
             .state
             .counts_by_day

@@ -4,7 +4,7 @@
 //! are the exception: a record only sets or deletes them, so a replay of the log ends with the same
 //! rows, whether or not the key-value store has them already.
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::Projection;
 use super::chunk_cache::ChunkSource;
@@ -17,7 +17,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Writes changed rows until they add up to `bytes`.
-    pub(crate) fn write_rows_ahead(&self, bytes: usize) -> Result<(), StoreError> {
+    pub(crate) fn write_rows_ahead(&self, bytes: usize) -> Result<()> {
         let _no_flush = self.flushes.lock();
         let rows = self.state.read().overlay.first_rows(bytes);
         let write = |(key, value): (&Vec<u8>, &Option<Vec<u8>>)| KvWrite {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::apply::Applier;
 use super::block::Slot;
@@ -31,7 +31,7 @@ pub(crate) fn encode(indexes: &[u32]) -> Vec<u8> {
     out
 }
 
-pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<u32>, StoreError> {
+pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<u32>> {
     let mut reader = Reader::versioned("schedule", VERSION, bytes)?;
     let mut indexes = Vec::new();
     let mut start = 0_u32;
@@ -53,11 +53,7 @@ fn index_of(chunk_first: MessageId, id: MessageId) -> u32 {
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Adds the scheduled messages of a new chunk.
-    pub(super) fn schedule_accepted(
-        &mut self,
-        queue: QueueKey,
-        slot: &Slot,
-    ) -> Result<(), StoreError> {
+    pub(super) fn schedule_accepted(&mut self, queue: QueueKey, slot: &Slot) -> Result<()> {
         // Without states, all messages are pending, so none is scheduled.
         let Some(states) = &slot.states else {
             return Ok(());
@@ -84,7 +80,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         id: MessageId,
         old: Option<Timestamp>,
         new: Option<Timestamp>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         if let Some(due) = old {
             self.unschedule(instance, due, chunk_first, id)?;
         }
@@ -104,7 +100,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         due: Timestamp,
         chunk_first: MessageId,
         id: MessageId,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let index = index_of(chunk_first, id);
         self.update_entry(instance, due, chunk_first, |indexes| {
             indexes.retain(|other| *other != index)
@@ -117,7 +113,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         due: Timestamp,
         chunk_first: MessageId,
         change: impl FnOnce(&mut Vec<u32>),
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let key = key::due(instance, due, chunk_first);
         let stored = match self.state.overlay.get(&key) {
             Some(stored) => stored.cloned(),

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::chunk_cache::ChunkSource;
 use super::list::ListBuilder;
@@ -52,7 +52,7 @@ impl SearchChanges {
         roots: &Roots,
         projected: ProjectionPosition,
         pause: &dyn Fn(),
-    ) -> Result<Vec<KvWrite>, StoreError> {
+    ) -> Result<Vec<KvWrite>> {
         let mut periods: BTreeMap<u32, Vec<entry::Entry>> = BTreeMap::new();
         let period_of = |entry: &entry::Entry| key::period_of(entry.id);
         for page in &self.entries {
@@ -82,7 +82,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         term: Term<'_>,
         before: MessageId,
         page: &mut ListBuilder<'_>,
-    ) -> Result<Option<MessageId>, StoreError> {
+    ) -> Result<Option<MessageId>> {
         let (filter, mut blocks) = (&page.request.filter, FxHashMap::default());
         let instances = &filter.instances;
         // Only a store with a projection for each shard names candidates.
@@ -135,7 +135,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Whether the entries from the period of `oldest` on would all fit into one node.
-    pub(crate) fn has_small_index(&self, oldest: MessageId) -> Result<bool, StoreError> {
+    pub(crate) fn has_small_index(&self, oldest: MessageId) -> Result<bool> {
         let (periods, mut entries) = (self.period_numbers().into_iter(), 0);
         for period in periods.filter(|period| *period >= key::period_of(oldest)) {
             let root = node::Node::ROOT.read(&self.kv, period, |_| entries += 1)?;
@@ -153,7 +153,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         id: MessageId,
         blocks: &mut FxHashMap<Shard, Option<BlockWithCancels>>,
         page: &mut ListBuilder<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let last = blocks.entry(id.issuing_shard()).or_default();
         if last
             .as_ref()
@@ -176,7 +176,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the account of the instances, or `None` if they have no messages.
-    fn account_of(&self, instances: &[InstanceId]) -> Result<Option<AccountId>, StoreError> {
+    fn account_of(&self, instances: &[InstanceId]) -> Result<Option<AccountId>> {
         let cached = instances.iter().find_map(|instance| {
             let state = self.state.read();
             let head = state.queues_of(*instance).next();

@@ -11,7 +11,7 @@ use std::time::Duration;
 use zajil_model::id::MessageId;
 use zajil_model::message::lifecycle::{MessageState, Status};
 use zajil_model::time::Day;
-use zajil_storage::{DayFilter, StatusCounts, StoreError};
+use zajil_storage::{DayFilter, Result, StatusCounts};
 
 use super::key;
 use super::list::ID_SLACK;
@@ -158,7 +158,7 @@ impl SendingDays {
         Some(out)
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::versioned("days of sending", VERSION, bytes)?;
         let mut days = Self {
             departed: reader.number()?,

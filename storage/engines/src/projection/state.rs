@@ -5,7 +5,7 @@
 use zajil_model::message::lifecycle::{CountedDays, MessageState, Status};
 use zajil_model::reports::results::{MessageResult, MessageResults};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use crate::codec::outcomes::{
     put_days_later, put_failure, put_result, read_days_later, read_failure, read_result,
@@ -122,7 +122,7 @@ fn put_results(out: &mut Vec<u8>, results: MessageResults) {
     }
 }
 
-fn read_results(reader: &mut Reader<'_>) -> Result<MessageResults, StoreError> {
+fn read_results(reader: &mut Reader<'_>) -> Result<MessageResults> {
     let (mut results, at) = (
         MessageResults::default(),
         Timestamp::from_seconds(reader.signed()?),
@@ -142,7 +142,7 @@ pub(crate) fn decode(
     reader: &mut Reader<'_>,
     count: usize,
     base: Timestamp,
-) -> Result<Vec<MessageState>, StoreError> {
+) -> Result<Vec<MessageState>> {
     let mut states = Vec::with_capacity(count);
     while states.len() < count {
         let head = reader.byte()?;
@@ -159,11 +159,7 @@ pub(crate) fn decode(
     Ok(states)
 }
 
-fn decode_one(
-    reader: &mut Reader<'_>,
-    mut head: u8,
-    base: Timestamp,
-) -> Result<MessageState, StoreError> {
+fn decode_one(reader: &mut Reader<'_>, mut head: u8, base: Timestamp) -> Result<MessageState> {
     let mut days = CountedDays::default();
     if head == DATED {
         (days.sent, days.billed) = (read_days_later(reader)?, read_days_later(reader)?);

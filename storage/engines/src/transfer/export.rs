@@ -10,7 +10,7 @@ use zajil_model::message::lifecycle::MessageState;
 use zajil_model::time::Timestamp;
 use zajil_storage::query::Cursor;
 use zajil_storage::transfer::{ExportedRow, wa_key_row_key};
-use zajil_storage::{Blob, FeedKey, QueuedChunk, StoreError, Table, initial_state};
+use zajil_storage::{Blob, FeedKey, QueuedChunk, Result, StoreError, Table, initial_state};
 
 use super::deleted_accounts::{deleted_account, emptied};
 use super::format::{ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedShard, Header};
@@ -270,7 +270,7 @@ struct PartFeed<'a> {
 
 impl PartFeed<'_> {
     /// Returns the cursor of the next change. Reads another page if necessary.
-    fn next(&mut self, key: FeedKey) -> Result<Option<Cursor>, StoreError> {
+    fn next(&mut self, key: FeedKey) -> Result<Option<Cursor>> {
         if self.page.is_empty() {
             let page = self.part.changes(key, self.from, CHANGE_BATCH_SIZE)?;
             if let Some((last, _)) = page.last() {
@@ -283,7 +283,7 @@ impl PartFeed<'_> {
 }
 
 impl<'a> MergedFeed<'a> {
-    fn new(key: FeedKey, parts: Vec<&'a dyn ExportPart>) -> Result<Self, StoreError> {
+    fn new(key: FeedKey, parts: Vec<&'a dyn ExportPart>) -> Result<Self> {
         let streams = parts.into_iter().map(|part| PartFeed {
             part,
             page: VecDeque::new(),
@@ -300,14 +300,14 @@ impl<'a> MergedFeed<'a> {
         Ok(merged)
     }
 
-    fn push_next(&mut self, index: usize) -> Result<(), StoreError> {
+    fn push_next(&mut self, index: usize) -> Result<()> {
         let next = self.streams[index].next(self.key)?;
         self.next_cursors
             .extend(next.map(|cursor| Reverse((cursor, index))));
         Ok(())
     }
 
-    fn page(&mut self) -> Result<Vec<FeedEntry>, StoreError> {
+    fn page(&mut self) -> Result<Vec<FeedEntry>> {
         let mut page = Vec::new();
         while page.len() < CHANGE_BATCH_SIZE {
             let Some(Reverse((_, index))) = self.next_cursors.pop() else {

@@ -14,7 +14,9 @@ use zajil_storage::idempotency::imported_row_key;
 use zajil_storage::transfer::{
     ExportedRow, imported_at_row_key, partitions, restore_marks, unfinished_row_key, wa_key_row_key,
 };
-use zajil_storage::{Append, Condition, Entry, Row, RowWrite, Store, StoreError, WriteResult};
+use zajil_storage::{
+    Append, Condition, Entry, Result, Row, RowWrite, Store, StoreError, WriteResult,
+};
 
 use super::check::VerifiedExport;
 use super::format::{ExportItem, ExportedChanges, ExportedChunk};
@@ -141,11 +143,7 @@ async fn open_shards(import: &Import<'_>) -> Result<BTreeMap<Shard, Epoch>, Impo
     Ok(epochs)
 }
 
-async fn open(
-    store: &dyn Store,
-    shard: Shard,
-    ceiling: Tick,
-) -> Result<(Shard, Epoch), StoreError> {
+async fn open(store: &dyn Store, shard: Shard, ceiling: Tick) -> Result<(Shard, Epoch)> {
     let opened = store.open_shard(shard, None).await?;
     if opened.ceiling < ceiling {
         store.raise_id_ceiling(shard, opened.epoch, ceiling).await?;
@@ -154,9 +152,7 @@ async fn open(
 }
 
 /// Returns the result of a task. A panic counts as an error.
-fn joined<T>(
-    task: Option<Result<Result<T, StoreError>, tokio::task::JoinError>>,
-) -> Result<Option<T>, StoreError> {
+fn joined<T>(task: Option<Result<Result<T>, tokio::task::JoinError>>) -> Result<Option<T>> {
     let task = task.map(|task| task.unwrap_or(Err(StoreError::Closed)));
     task.transpose()
 }
@@ -254,7 +250,7 @@ impl PendingAppends {
         let room = room.map_err(|_| StoreError::Closed)?;
         self.check()?;
         let failed = Arc::clone(&self.failed);
-        let done = Box::new(move |result: Result<(), StoreError>| {
+        let done = Box::new(move |result: Result<()>| {
             if let Err(error) = result {
                 failed.lock().get_or_insert(error);
             }
@@ -269,13 +265,13 @@ impl PendingAppends {
         Ok(())
     }
 
-    fn check(&self) -> Result<(), StoreError> {
+    fn check(&self) -> Result<()> {
         let failed = self.failed.lock().clone();
         failed.map_or(Ok(()), Err)
     }
 
     /// Waits for all appends.
-    async fn finish(&self) -> Result<(), StoreError> {
+    async fn finish(&self) -> Result<()> {
         let all = self.room.acquire_many(MAX_CONCURRENT_APPENDS as u32).await;
         drop(all.map_err(|_| StoreError::Closed)?);
         self.check()
@@ -284,7 +280,7 @@ impl PendingAppends {
 
 struct PendingWrites {
     store: Arc<dyn Store>,
-    tasks: JoinSet<Result<WriteResult, StoreError>>,
+    tasks: JoinSet<Result<WriteResult>>,
 }
 
 impl PendingWrites {
@@ -295,7 +291,7 @@ impl PendingWrites {
         }
     }
 
-    async fn write(&mut self, rows: Vec<RowWrite>) -> Result<(), StoreError> {
+    async fn write(&mut self, rows: Vec<RowWrite>) -> Result<()> {
         if self.tasks.len() >= MAX_CONCURRENT_WRITES {
             joined(self.tasks.join_next().await)?;
         }
@@ -304,7 +300,7 @@ impl PendingWrites {
         Ok(())
     }
 
-    async fn finish(&mut self) -> Result<(), StoreError> {
+    async fn finish(&mut self) -> Result<()> {
         while let Some(task) = self.tasks.join_next().await {
             joined(Some(task))?;
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use zajil_model::id::{MessageId, Shard, Tick};
 use zajil_storage::query::Cursor;
-use zajil_storage::{FeedKey, QueuedChunk, Row, StoreError};
+use zajil_storage::{FeedKey, QueuedChunk, Result, Row};
 
 use crate::kv::Kv;
 use crate::projection::Projection;
@@ -14,17 +14,17 @@ use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::feed::FeedEntry;
 use crate::projection::key::QueueKey;
 
-pub(crate) type RowVisitor<'a> = &'a mut dyn FnMut(Row) -> Result<(), StoreError>;
+pub(crate) type RowVisitor<'a> = &'a mut dyn FnMut(Row) -> Result<()>;
 
 pub(crate) trait RowSource: Send + Sync + fmt::Debug {
     /// Visits every row. The rows of a partition are consecutive.
-    fn each(&self, visit: RowVisitor<'_>) -> Result<(), StoreError>;
+    fn each(&self, visit: RowVisitor<'_>) -> Result<()>;
 }
 
 /// A projection of the whole store or of one shard.
 pub(crate) trait ExportPart: Send + Sync + fmt::Debug {
     /// Returns every queue that has or had messages.
-    fn queues(&self) -> Result<BTreeSet<QueueKey>, StoreError>;
+    fn queues(&self) -> Result<BTreeSet<QueueKey>>;
 
     /// Reads all chunks of a queue in the order of acceptance, starting after an id, up to these
     /// limits. Also returns the id to continue after.
@@ -34,18 +34,13 @@ pub(crate) trait ExportPart: Send + Sync + fmt::Debug {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError>;
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)>;
 
     /// Returns the streams of the change feed that have items.
     fn feeds(&self) -> Vec<FeedKey>;
 
     /// Returns items of a stream, starting at a cursor.
-    fn changes(
-        &self,
-        key: FeedKey,
-        from: Cursor,
-        limit: usize,
-    ) -> Result<Vec<FeedEntry>, StoreError>;
+    fn changes(&self, key: FeedKey, from: Cursor, limit: usize) -> Result<Vec<FeedEntry>>;
 
     /// Returns a log position above all records in the projection, and above all positions that
     /// readers of the change feed have reached. The log of the new store begins at this position.
@@ -54,7 +49,7 @@ pub(crate) trait ExportPart: Send + Sync + fmt::Debug {
 }
 
 impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
-    fn queues(&self) -> Result<BTreeSet<QueueKey>, StoreError> {
+    fn queues(&self) -> Result<BTreeSet<QueueKey>> {
         Self::queues(self)
     }
 
@@ -64,7 +59,7 @@ impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
         after: Option<MessageId>,
         max_messages: usize,
         max_bytes: usize,
-    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
+    ) -> Result<(Vec<QueuedChunk>, Option<MessageId>)> {
         Self::chunks(self, queue, after, max_messages, max_bytes)
     }
 
@@ -72,12 +67,7 @@ impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
         Self::feeds(self)
     }
 
-    fn changes(
-        &self,
-        key: FeedKey,
-        from: Cursor,
-        limit: usize,
-    ) -> Result<Vec<FeedEntry>, StoreError> {
+    fn changes(&self, key: FeedKey, from: Cursor, limit: usize) -> Result<Vec<FeedEntry>> {
         Ok(Self::feed(self, key, Some(from), limit)?.changes)
     }
 
@@ -101,7 +91,7 @@ pub struct ExportSource {
 }
 
 impl<K: Kv, C: ChunkSource> RowSource for Projection<K, C> {
-    fn each(&self, visit: RowVisitor<'_>) -> Result<(), StoreError> {
+    fn each(&self, visit: RowVisitor<'_>) -> Result<()> {
         self.all_rows(visit)
     }
 }

@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicUsize;
 use futures_util::FutureExt as _;
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, MessageId, Tick};
-use zajil_storage::{ShardOpened, StoreError, metrics};
+use zajil_storage::{Result, ShardOpened, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all};
 
 use super::{DeferredRows, LazyShard, OpenGroup, earlier};
@@ -38,7 +38,7 @@ impl OpenGroup {
         node: &OpenContext,
         context: GroupContext,
         epoch: Option<Epoch>,
-    ) -> Result<(Self, ShardOpened), StoreError> {
+    ) -> Result<(Self, ShardOpened)> {
         let mut acquired = node.acquire_head(&context, epoch, &|_| {}).await?;
         if acquired.stored.head.awaits_merge() {
             acquired = Box::pin(earlier::merge(node, &context, acquired.stored)).await?;
@@ -53,7 +53,7 @@ impl OpenGroup {
         context: GroupContext,
         acquired: AcquiredHead,
         read_tail: Option<Vec<LogRecord>>,
-    ) -> Result<(Self, ShardOpened), StoreError> {
+    ) -> Result<(Self, ShardOpened)> {
         let AcquiredHead { previous, stored } = acquired;
         let (group, epoch) = (context.group, stored.epoch);
         let is_sealed = previous.is_all_flushed(group);
@@ -111,7 +111,7 @@ impl OpenContext {
         context: &GroupContext,
         epoch: Option<Epoch>,
         change: &(dyn Fn(&mut GroupHead) + Sync),
-    ) -> Result<AcquiredHead, StoreError> {
+    ) -> Result<AcquiredHead> {
         context.lifetime.ensure_open()?;
         let begin = |head: &mut GroupHead, epoch| {
             change(head);
@@ -163,7 +163,7 @@ impl OpenContext {
         context: &GroupContext,
         head: &GroupHead,
         tail: Vec<LogRecord>,
-    ) -> Result<(Vec<LazyShard>, DeferredRows), StoreError> {
+    ) -> Result<(Vec<LazyShard>, DeferredRows)> {
         // Not on the threads of the store, which also renew the lease.
         let decoded = self.handle.spawn_blocking_boxed(move || Replay::of(&tail));
         let mut replay = decoded.await.unwrap_or(Err(StoreError::Closed))?;

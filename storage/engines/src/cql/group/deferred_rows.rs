@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use zajil_storage::{RowKey, StoreError, Table};
+use zajil_storage::{Result, RowKey, Table};
 use zajil_tasks::try_join_some_at_a_time;
 
 use crate::codec::RowChange;
@@ -67,7 +67,7 @@ impl DeferredRows {
     }
 
     /// Writes all rows to their table. Only one call may run at a time, and none after an error.
-    pub(in crate::cql) async fn write(&self, context: &GroupContext) -> Result<(), StoreError> {
+    pub(in crate::cql) async fn write(&self, context: &GroupContext) -> Result<()> {
         let frozen = self.freeze();
         let (values, at) = (frozen.values.iter(), frozen.at);
         let all = Vec::from_iter(values.map(|(key, value)| (key, value.as_deref())));

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, Shard, Tick};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 use zajil_tasks::try_join_all;
 
 use super::OpenGroup;
@@ -22,7 +22,7 @@ pub(super) async fn merge(
     node: &OpenContext,
     context: &GroupContext,
     stored: StoredHead,
-) -> Result<AcquiredHead, StoreError> {
+) -> Result<AcquiredHead> {
     let (group, epoch) = (context.group, stored.epoch);
     let retire = |shard| retire(node, context, shard, epoch);
     let singles = try_join_all(group.shards().map(retire));
@@ -51,7 +51,7 @@ async fn retire(
     whole: &GroupContext,
     shard: Shard,
     epoch: Epoch,
-) -> Result<GroupHead, StoreError> {
+) -> Result<GroupHead> {
     let context = node.of(ShardGroup::single(shard), Arc::clone(&whole.lifetime));
     let mark = |head: &mut GroupHead| head.is_merged = true;
     let acquired = node.acquire_head(&context, Some(epoch), &mark).await?;

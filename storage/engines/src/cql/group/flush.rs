@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use zajil_model::cluster::shard_group::GROUPS;
 use zajil_model::id::Tick;
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::OpenGroup;
@@ -35,7 +35,7 @@ const FLUSH_BEHIND: usize = 3;
 impl OpenGroup {
     /// Flushes all changes. After a failure, this node no longer serves the group, because the
     /// changes of the failed flush are only in the log. The next owner replays them.
-    pub(in crate::cql) async fn flush(self: &Arc<Self>) -> Result<(), StoreError> {
+    pub(in crate::cql) async fn flush(self: &Arc<Self>) -> Result<()> {
         // In a task, because a flush must not stop halfway if its caller stops waiting.
         let flush = Arc::clone(self).flush_as(FlushKind::Ordinary);
         let flushed = self.context.handle.spawn_boxed(flush);
@@ -44,7 +44,7 @@ impl OpenGroup {
 
     /// Releases the group after its writer has ended. The last flush also stores where the log
     /// ends, so that the next owner has nothing to read.
-    pub(in crate::cql) async fn release(self: &Arc<Self>) -> Result<(), StoreError> {
+    pub(in crate::cql) async fn release(self: &Arc<Self>) -> Result<()> {
         Arc::clone(self).flush_as(FlushKind::Last).await
     }
 
@@ -99,7 +99,7 @@ impl OpenGroup {
         }
     }
 
-    async fn flush_as(self: Arc<Self>, kind: FlushKind) -> Result<(), StoreError> {
+    async fn flush_as(self: Arc<Self>, kind: FlushKind) -> Result<()> {
         let _one_at_a_time = self.flushing.lock().await;
         let flushed = Box::pin(self.flush_shards(kind)).await;
         if flushed.is_err() || kind == FlushKind::Last {
@@ -110,7 +110,7 @@ impl OpenGroup {
         flushed
     }
 
-    async fn flush_shards(&self, kind: FlushKind) -> Result<(), StoreError> {
+    async fn flush_shards(&self, kind: FlushKind) -> Result<()> {
         self.context.lifetime.ensure_open()?;
         let (clock, handle) = (&self.context.db.clock, &self.context.handle);
         let begun = clock.mono();
@@ -161,7 +161,7 @@ impl OpenGroup {
         changes: &[ShardChanges],
         position: u64,
         kind: FlushKind,
-    ) -> Result<GroupHead, StoreError> {
+    ) -> Result<GroupHead> {
         let (group, now) = (self.context.group, self.context.db.clock.now());
         let body = redo_log::join(group, changes);
         let parts = redo_log::parts(&body);

@@ -14,7 +14,7 @@ use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, SHARD_BITS, Tick};
 use zajil_model::message::lifecycle::{MessageEvent, Outcome};
 use zajil_model::restore::missing::MissingData;
-use zajil_storage::{Entry, StoreError};
+use zajil_storage::{Entry, Result, StoreError};
 use zajil_tasks::{SpawnBoxed as _, try_join_all};
 
 use super::OpenGroup;
@@ -52,7 +52,7 @@ impl CqlStore {
     ///
     /// # Errors
     /// The database has failed for ten seconds. The call can be repeated.
-    pub async fn recover(&self, group: ShardGroup) -> Result<Option<RecoveredGroup>, StoreError> {
+    pub async fn recover(&self, group: ShardGroup) -> Result<Option<RecoveredGroup>> {
         let shared = Arc::clone(&self.shared);
         self.run(async move {
             let node = &shared.open_context;
@@ -82,7 +82,7 @@ async fn recover(
     node: &OpenContext,
     context: &GroupContext,
     ttl: i32,
-) -> Result<Option<RecoveredGroup>, StoreError> {
+) -> Result<Option<RecoveredGroup>> {
     let stored = Box::pin(group_head::read(&context.db, context.group)).await?;
     let Some(stored) = stored.filter(|stored| !stored.head.awaits_merge()) else {
         return Ok(None);
@@ -117,7 +117,7 @@ async fn take_over(
     node: &OpenContext,
     context: &GroupContext,
     survey: &Survey,
-) -> Result<(Arc<OpenGroup>, MissingData), StoreError> {
+) -> Result<(Arc<OpenGroup>, MissingData)> {
     let correct = |head: &mut GroupHead, _: Epoch| survey.correct(head);
     let epoch = Some(survey.epoch.next());
     let acquire = group_head::acquire(&context.db, context.group, epoch, &correct);
@@ -138,11 +138,7 @@ async fn take_over(
 
 /// Writes the rows of recent commits again, because their table may be older than the log. They
 /// keep their timestamps, and so replace nothing newer.
-async fn put_rows(
-    context: &GroupContext,
-    head: &GroupHead,
-    tail: &[LogRecord],
-) -> Result<(), StoreError> {
+async fn put_rows(context: &GroupContext, head: &GroupHead, tail: &[LogRecord]) -> Result<()> {
     let (mut earlier, mut commits) = (head.clone(), Vec::new());
     earlier.flushed_to = head
         .flushed_to
@@ -172,7 +168,7 @@ async fn put_rows(
     Ok(())
 }
 
-async fn check_shard(shard: Arc<OpenShard>) -> Result<CheckedShard, StoreError> {
+async fn check_shard(shard: Arc<OpenShard>) -> Result<CheckedShard> {
     let handle = shard.context.handle.clone();
     let checked = handle.spawn_blocking_boxed(move || {
         let missing = |lsns: Vec<u64>| shard.projection.source().missing(lsns);
@@ -194,7 +190,7 @@ async fn write_off(
     shard: Arc<OpenShard>,
     lost: &[LostChunk],
     ttl: i32,
-) -> Result<MissingData, StoreError> {
+) -> Result<MissingData> {
     let (context, number) = (&open.context, shard.context.shard.number() as i16);
     let (at, event) = (context.db.clock.now(), MessageEvent::Unknown);
     let (mut missing, mut outcomes) = (MissingData::default(), Vec::new());
@@ -226,7 +222,7 @@ async fn settle(
     open: &Arc<OpenGroup>,
     shard: Arc<OpenShard>,
     outcomes: Vec<Outcome>,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let lsn = writer::allocate_lsns(open, &[shard.context.shard]).await?[0];
     // Nobody knows when these messages have left, if at all.
     let (len, record) = (0, Record::UndatedOutcomes(outcomes));

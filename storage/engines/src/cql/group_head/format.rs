@@ -5,7 +5,7 @@ use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{AccountId, Epoch, SHARD_BITS, Tick};
 use zajil_model::time::Timestamp;
 use zajil_model::time::clock_watch::MAX_STEP;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use crate::codec::varint::{self, Reader};
 
@@ -135,7 +135,7 @@ impl GroupHead {
         self.next_flush_at = Some(now.as_micros().max(flush.at + 1));
     }
 
-    pub(super) fn encode(&self, group: ShardGroup) -> Result<Vec<u8>, StoreError> {
+    pub(super) fn encode(&self, group: ShardGroup) -> Result<Vec<u8>> {
         let mut out = vec![match self.next_flush_at {
             None => FORMAT_1,
             Some(_) if !group.is_single() => FORMAT_GROUP,
@@ -173,7 +173,7 @@ impl GroupHead {
         Ok(out)
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::new("head of a shard", bytes);
         let format = reader.byte()?;
         if !matches!(format, FORMAT_1..=FORMAT_GROUP) {

@@ -9,7 +9,7 @@ use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowWrite, StoreError};
+use zajil_storage::{Result, RowWrite};
 
 use super::Columns;
 use crate::cql::db::CqlDatabase;
@@ -46,18 +46,18 @@ struct IntentKey {
 }
 
 /// Finishes the intents of dead writers. Returns their number.
-pub(in crate::cql) async fn finish_abandoned(db: &CqlDatabase) -> Result<usize, StoreError> {
+pub(in crate::cql) async fn finish_abandoned(db: &CqlDatabase) -> Result<usize> {
     finish_older_than(db, ABANDONED_TIMEOUT).await
 }
 
 /// Finishes all intents, whose writers must be dead. Returns whether none is left.
-pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool, StoreError> {
+pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool> {
     Ok(finish_older_than(db, Duration::ZERO).await? == 0
         || finish_older_than(db, Duration::ZERO).await? == 0)
 }
 
 /// Returns the first error, after all intents have had their turn.
-async fn finish_older_than(db: &CqlDatabase, age: Duration) -> Result<usize, StoreError> {
+async fn finish_older_than(db: &CqlDatabase, age: Duration) -> Result<usize> {
     let now = db.clock.now();
     let (mut count, mut first) = (0, Ok(()));
     for bucket in BUCKETS {
@@ -77,7 +77,7 @@ async fn finish_older_than(db: &CqlDatabase, age: Duration) -> Result<usize, Sto
 
 /// The database keeps deleted intents for days, and Cassandra refuses a read that finds too many of
 /// them. After such a refusal, each half of the range is read separately.
-async fn read_bucket(db: &CqlDatabase, bucket: i8) -> Result<Vec<IntentKey>, StoreError> {
+async fn read_bucket(db: &CqlDatabase, bucket: i8) -> Result<Vec<IntentKey>> {
     let (mut all, mut ranges) = (Vec::new(), vec![(i64::MIN, i64::MAX)]);
     while let Some((from, to)) = ranges.pop() {
         let mut keys = Vec::new();
@@ -103,7 +103,7 @@ async fn read_bucket(db: &CqlDatabase, bucket: i8) -> Result<Vec<IntentKey>, Sto
 }
 
 /// Completes or reverts an intent, and deletes it.
-async fn finish(db: &CqlDatabase, key: IntentKey) -> Result<(), StoreError> {
+async fn finish(db: &CqlDatabase, key: IntentKey) -> Result<()> {
     if let (_, state, Some(changes)) = read(db, key).await? {
         let changes = decode(&changes)?;
         let forward = is_committed(db, key, &changes, state).await?;
@@ -118,7 +118,7 @@ async fn finish(db: &CqlDatabase, key: IntentKey) -> Result<(), StoreError> {
         .map_err(|failed| failed.of("delete an intent"))
 }
 
-async fn read(db: &CqlDatabase, key: IntentKey) -> Result<Columns, StoreError> {
+async fn read(db: &CqlDatabase, key: IntentKey) -> Result<Columns> {
     let read = db.read_first(&db.statements.intents.get, (key.bucket, key.id));
     let columns = read.await.map_err(|failed| failed.of("read an intent"))?;
     Ok(columns.unwrap_or_default())
@@ -130,7 +130,7 @@ async fn is_committed(
     key: IntentKey,
     changes: &[RowIntent],
     state: Option<i8>,
-) -> Result<bool, StoreError> {
+) -> Result<bool> {
     if let Some(decision) = state {
         return Ok(decision == COMMIT);
     }
@@ -153,7 +153,7 @@ async fn is_committed(
 }
 
 /// Changes those rows that still have their old values, unless the intent is gone.
-async fn apply(db: &CqlDatabase, key: IntentKey, changes: &[RowIntent]) -> Result<(), StoreError> {
+async fn apply(db: &CqlDatabase, key: IntentKey, changes: &[RowIntent]) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
         let (mut rows, mut old) = (Vec::new(), OldValues::new());
         for change in changes {

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use crate::cql::redo_log::KvChanges;
 use crate::kv::{Direction, KeyRange, KvSpace, Visit};
@@ -58,8 +58,8 @@ impl RangeCache {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-        read: impl FnOnce(&KeyRange, Visit<'_>) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
+        read: impl FnOnce(&KeyRange, Visit<'_>) -> Result<()>,
+    ) -> Result<()> {
         let range = (space, range.from.clone())..(space, range.to.clone());
         let mut known = self.known.lock();
         let Some(mut rest) = known.visit(range, direction, visit) else {

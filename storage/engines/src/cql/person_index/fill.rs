@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{SHARD_BITS, TICKS_PER_BUCKET, Tick};
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{Result, StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::backlog::MAX_RECENT;
@@ -85,7 +85,7 @@ fn has_enough_recent(shared: &CqlInner) -> bool {
     })
 }
 
-pub(super) async fn write_recent(shared: &CqlInner) -> Result<(), StoreError> {
+pub(super) async fn write_recent(shared: &CqlInner) -> Result<()> {
     let (mut entries, mut ends) = (Vec::new(), Vec::new());
     for open in shared.live_shards() {
         let backlog = open.unindexed.lock();
@@ -106,7 +106,7 @@ pub(super) async fn write_recent(shared: &CqlInner) -> Result<(), StoreError> {
     Ok(())
 }
 
-pub(super) async fn store_positions(shared: &CqlInner) -> Result<(), StoreError> {
+pub(super) async fn store_positions(shared: &CqlInner) -> Result<()> {
     let (mut rows, mut moved) = (Vec::new(), Vec::new());
     for open in shared.live_shards() {
         let backlog = open.unindexed.lock();
@@ -166,12 +166,12 @@ async fn finish_steps(shared: &CqlInner, steps: Vec<Step>) -> Vec<StoreError> {
     Vec::new()
 }
 
-async fn put_entries(shared: &CqlInner, entries: &[IndexEntry]) -> Result<(), StoreError> {
+async fn put_entries(shared: &CqlInner, entries: &[IndexEntry]) -> Result<()> {
     let is_upgraded = shared.is_upgraded.load(Ordering::Acquire);
     table::put_entries(&shared.db, entries, is_upgraded).await
 }
 
-async fn read_step(open: Arc<OpenShard>) -> Result<Step, StoreError> {
+async fn read_step(open: Arc<OpenShard>) -> Result<Step> {
     let (db, shard) = (&open.context.db, open.context.shard);
     let gap = open.unindexed.lock().gap.clone();
     let (entries, next) = if open.unindexed.lock().stored.is_some() {
@@ -192,7 +192,7 @@ async fn read_step(open: Arc<OpenShard>) -> Result<Step, StoreError> {
 
 /// Also returns the position at which to continue. Records that a seal has made void are indexed,
 /// too: a search checks each id.
-async fn read_entries(open: &OpenShard, from: u64) -> Result<(Vec<IndexEntry>, u64), StoreError> {
+async fn read_entries(open: &OpenShard, from: u64) -> Result<(Vec<IndexEntry>, u64)> {
     let (db, mut records) = (&open.context.db, Vec::new());
     let mut next = (u64::from(hour(from) + 1) * TICKS_PER_BUCKET) << SHARD_BITS;
     let visit = |(lsn, ttl, payload): (i64, Option<i32>, Vec<u8>)| {

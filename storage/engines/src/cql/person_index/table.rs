@@ -10,7 +10,7 @@ use std::ops::{ControlFlow, Range, RangeInclusive};
 
 use zajil_model::id::{MessageId, Shard};
 use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use crate::codec::Record;
 use crate::cql::db::CqlDatabase;
@@ -92,7 +92,7 @@ pub(super) fn position_row(db: &CqlDatabase, shard: Shard, position: u64) -> Ind
     )
 }
 
-pub(super) async fn position(db: &CqlDatabase, shard: Shard) -> Result<u64, StoreError> {
+pub(super) async fn position(db: &CqlDatabase, shard: Shard) -> Result<u64> {
     let values = (POSITIONS, i32::from(shard.number()), vec![0_u8]);
     let row = db
         .read_first::<(Vec<u8>,)>(&db.statements.kv.get, values)
@@ -106,7 +106,7 @@ pub(super) async fn put_entries(
     db: &CqlDatabase,
     entries: &[IndexEntry],
     is_upgraded: bool,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let space_of = |entry: &IndexEntry| match is_upgraded {
         true => space(entry.person, period_of(entry.id)),
         false => earlier_space(entry.person),
@@ -125,7 +125,7 @@ pub(super) async fn put_entries(
 
 /// Writes rows that are sorted by partition. Makes one request at a time, so that the index does
 /// not slow down the sending of messages.
-pub(super) async fn put(db: &CqlDatabase, mut rows: &[IndexRow]) -> Result<(), StoreError> {
+pub(super) async fn put(db: &CqlDatabase, mut rows: &[IndexRow]) -> Result<()> {
     let is_neighbour = |row: &IndexRow, next: &IndexRow| (row.0, row.1) == (next.0, next.1);
     let size_of = |row: &IndexRow| row.2.len() + row.3.len() + ROW_OVERHEAD;
     let sizes = rows.chunk_by(is_neighbour);
@@ -148,7 +148,7 @@ pub(super) async fn ids_of(
     person: u64,
     weeks: BTreeSet<u32>,
     ids: Range<u64>,
-) -> Result<Option<Vec<MessageId>>, StoreError> {
+) -> Result<Option<Vec<MessageId>>> {
     let (from, to, mut found) = (key(person, ids.start), key(person, ids.end), Vec::new());
     for spaces in spaces(person, weeks).chunks(MAX_READ_PARTITIONS) {
         let values = (ENTRIES, spaces, &from, &to, MAX_IDS as i32);
@@ -170,7 +170,7 @@ pub(super) async fn ids_of(
 }
 
 /// Returns the oldest week that may still have entries.
-pub(super) async fn oldest_week(db: &CqlDatabase) -> Result<Option<u32>, StoreError> {
+pub(super) async fn oldest_week(db: &CqlDatabase) -> Result<Option<u32>> {
     let (values, mut oldest) = ((WEEKS, 0_i32, vec![0_u8], vec![u8::MAX]), None);
     let visit = |(key, _): (Vec<u8>, Vec<u8>)| {
         oldest = key.first_chunk().copied().map(u32::from_be_bytes);
@@ -186,7 +186,7 @@ pub(super) async fn forget(
     person: u64,
     weeks: RangeInclusive<u32>,
     until: Timestamp,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let (from, to) = (key(person, 0), key(person, u64::MAX));
     for spaces in spaces(person, weeks.collect()).chunks(MAX_PARTITIONS) {
         let deletion = |space: &i32| {

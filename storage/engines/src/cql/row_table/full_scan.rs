@@ -5,7 +5,7 @@
 
 use std::ops::ControlFlow;
 
-use zajil_storage::{Blob, Row, RowKey, ScanPage, StoreError, Table};
+use zajil_storage::{Blob, Result, Row, RowKey, ScanPage, StoreError, Table};
 
 use super::Cell;
 use super::listing::MAX_SORT_KEY;
@@ -21,16 +21,13 @@ type Columns = (i64, i8, Vec<u8>, Vec<u8>, Cell, Cell);
 /// Visits each row once, until `visit` breaks with the result.
 pub(in crate::cql) async fn each_row(
     db: &CqlDatabase,
-    mut visit: impl FnMut(Row) -> ControlFlow<Result<(), StoreError>>,
-) -> Result<(), StoreError> {
+    mut visit: impl FnMut(Row) -> ControlFlow<Result<()>>,
+) -> Result<()> {
     each_row_in(db, vec![Section::ALL], |_, row| visit(row)).await
 }
 
 /// A position consists of a token, and of the sort key with which its partition continues.
-pub(in crate::cql) async fn scan_page(
-    db: &CqlDatabase,
-    from: Option<Blob>,
-) -> Result<ScanPage, StoreError> {
+pub(in crate::cql) async fn scan_page(db: &CqlDatabase, from: Option<Blob>) -> Result<ScanPage> {
     let sections = match from.as_ref().and_then(|from| from.0.split_first_chunk()) {
         Some((token, sort)) => {
             Section::from_row(i64::from_be_bytes(*token), sort.to_vec(), i64::MAX)
@@ -54,8 +51,8 @@ pub(in crate::cql) async fn scan_page(
 async fn each_row_in(
     db: &CqlDatabase,
     mut sections: Vec<Section>,
-    mut visit: impl FnMut(i64, Row) -> ControlFlow<Result<(), StoreError>>,
-) -> Result<(), StoreError> {
+    mut visit: impl FnMut(i64, Row) -> ControlFlow<Result<()>>,
+) -> Result<()> {
     let reads = &db.statements.row_reads;
     while let Some(section) = sections.pop() {
         let (mut last, mut result, mut locked) = (None, None, None);

@@ -1,7 +1,7 @@
 //! Lists the rows of a partition of the CQL table, in the order of their sort keys.
 
 use scylla::serialize::row::SerializeRow;
-use zajil_storage::{Row, RowKey, StoreError, Table};
+use zajil_storage::{Result, Row, RowKey, Table};
 
 use super::{Cell, SERIAL_TABLES};
 use crate::cql::db::CqlDatabase;
@@ -53,7 +53,7 @@ impl Listing<'_> {
         self.db.scan(statement, page, values, visit).await
     }
 
-    async fn into_rows(mut self, reverse: bool) -> Result<Vec<Row>, StoreError> {
+    async fn into_rows(mut self, reverse: bool) -> Result<Vec<Row>> {
         if !self.locked.is_empty() {
             add_locked(self.db, &mut self.rows, self.locked).await?;
             if reverse {
@@ -72,7 +72,7 @@ pub(in crate::cql) async fn rows(
     after: Option<&[u8]>,
     limit: usize,
     reverse: bool,
-) -> Result<Vec<Row>, StoreError> {
+) -> Result<Vec<Row>> {
     if limit == 0 {
         return Ok(Vec::new());
     }
@@ -118,7 +118,7 @@ async fn read_in_parts(
     listing: &mut Listing<'_>,
     after: Option<&[u8]>,
     direction: Direction,
-) -> Result<(), StoreError> {
+) -> Result<()> {
     let (mut from, mut to) = (Vec::new(), vec![u8::MAX; MAX_SORT_KEY]);
     let (db, tab, partition) = (listing.db, listing.table as i8, listing.partition);
     let statement = match direction {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use zajil_storage::{RowKey, StoreError};
+use zajil_storage::{Result, RowKey};
 use zajil_tasks::try_join_some_at_a_time;
 
 use super::Cell;
@@ -32,7 +32,7 @@ struct Request<'a> {
 pub(in crate::cql) async fn values(
     db: &CqlDatabase,
     keys: &[RowKey],
-) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+) -> Result<Vec<Option<Vec<u8>>>> {
     let reads = requests(keys).into_iter().map(|request| read(db, request));
     let found = try_join_some_at_a_time(Vec::from_iter(reads), CONCURRENT_REQUESTS).await?;
     let (found, mut values) = (BTreeMap::from_iter(found.into_iter().flatten()), Vec::new());
@@ -79,10 +79,7 @@ impl Request<'_> {
     }
 }
 
-async fn read(
-    db: &CqlDatabase,
-    request: Request<'_>,
-) -> Result<Vec<(RowKey, StoredRow)>, StoreError> {
+async fn read(db: &CqlDatabase, request: Request<'_>) -> Result<Vec<(RowKey, StoredRow)>> {
     let (table, count, mut rows) = (request.first.table, request.partitions.len(), Vec::new());
     let [partitions, sorts] = [request.partitions, request.sorts].map(Vec::from_iter);
     let visit = |(partition, sort, value, lock): (Vec<u8>, Vec<u8>, Cell, Cell)| {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::stream::{self, StreamExt as _};
-use zajil_storage::{Row, RowKey, StoreError};
+use zajil_storage::{Result, Row, RowKey};
 
 use super::Cell;
 use super::listing::MAX_SORT_KEY;
@@ -56,7 +56,7 @@ pub(in crate::cql) async fn rows_of_many(
     prefixes: &[RowKey],
     wanted: Wanted,
     limit: usize,
-) -> Result<Vec<Vec<Row>>, StoreError> {
+) -> Result<Vec<Vec<Row>>> {
     let mut keys = prefixes.to_vec();
     keys.sort_by(|one, other| (one.table, &one.sort).cmp(&(other.table, &other.sort)));
     let mut reads = Vec::new();
@@ -82,7 +82,7 @@ async fn read_in_parts(
     keys: &[RowKey],
     wanted: Wanted,
     limit: usize,
-) -> Result<Vec<(RowKey, Vec<Row>)>, StoreError> {
+) -> Result<Vec<(RowKey, Vec<Row>)>> {
     let (mut parts, mut found) = (vec![keys], Vec::new());
     while let Some(keys) = parts.pop() {
         if let Some(rows) = read(db, keys, wanted, limit).await? {
@@ -111,7 +111,7 @@ async fn read(
     keys: &[RowKey],
     wanted: Wanted,
     limit: usize,
-) -> Result<Option<Vec<Row>>, StoreError> {
+) -> Result<Option<Vec<Row>>> {
     let (table, mut rows, mut returned) = (keys[0].table, Vec::new(), 0);
     let (limit, max_returned) = match keys {
         [_] => (limit, i32::MAX),

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use zajil_model::id::Shard;
 use zajil_model::time::Mono;
-use zajil_storage::{AppendCallback, StoreError, metrics};
+use zajil_storage::{AppendCallback, Result, metrics};
 
 use crate::codec::{Encoded, Record, encode_single};
 use crate::cql::shared_requests::Urgency;
@@ -53,7 +53,7 @@ impl AppendCall {
 }
 
 impl AppendReply {
-    pub(in crate::cql) fn answer(self, result: Result<(), StoreError>) {
+    pub(in crate::cql) fn answer(self, result: Result<()>) {
         if let Err(error) = &result {
             metrics::failed("append", error);
         }

@@ -6,7 +6,7 @@
 use std::sync::atomic::Ordering;
 
 use fjall::AbstractTree;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::{FjallKv, RedoFile, RedoMark, key};
 use crate::kv::{Kv, KvSpace, KvWrite};
@@ -16,13 +16,13 @@ use crate::kv::{Kv, KvSpace, KvWrite};
 pub(super) const UNFINISHED: &[u8] = b"Munfinished";
 
 impl FjallKv {
-    pub(super) fn redo_mark(&self) -> Result<Option<RedoMark>, StoreError> {
+    pub(super) fn redo_mark(&self) -> Result<Option<RedoMark>> {
         let position = self.get(KvSpace::Main, key::PROJECTED)?;
         let mark = self.get(KvSpace::Main, UNFINISHED)?.or(position);
         mark.as_deref().map_or(Ok(None), RedoMark::decode)
     }
 
-    pub(super) fn load_interrupted(&self) -> Result<(), StoreError> {
+    pub(super) fn load_interrupted(&self) -> Result<()> {
         let redo_file = self.redo_file.lock();
         let Some(mark) = self.redo_mark()? else {
             return redo_file.clear();
@@ -41,7 +41,7 @@ impl FjallKv {
         Ok(())
     }
 
-    pub(super) fn finish_interrupted(&self, redo_file: &RedoFile) -> Result<(), StoreError> {
+    pub(super) fn finish_interrupted(&self, redo_file: &RedoFile) -> Result<()> {
         if self.unfinished_bytes.load(Ordering::Relaxed) > 0
             && let Some(mark) = self.redo_mark()?
         {

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use fjall::PersistMode;
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 
 use super::{FjallKv, JOURNAL_BYTES, SEALED_POLL_INTERVAL, failed};
 use crate::embedded::fjall_recovery::newest_journal;
@@ -26,7 +26,7 @@ impl FjallKv {
     }
 
     /// The keyspaces of periods have no texts or addresses, so they are not compacted.
-    pub(in crate::embedded) fn scrub(&self, dir: &Path) -> Result<(), StoreError> {
+    pub(in crate::embedded) fn scrub(&self, dir: &Path) -> Result<()> {
         self.clear_redo_file()?;
         let journal = || {
             newest_journal(dir)
@@ -45,7 +45,7 @@ impl FjallKv {
         self.write_tables()
     }
 
-    fn clear_redo_file(&self) -> Result<(), StoreError> {
+    fn clear_redo_file(&self) -> Result<()> {
         let redo_file = self.redo_file.lock();
         // After a failed flush, the next start needs the file.
         if self.redo_mark()?.is_some() {
@@ -55,7 +55,7 @@ impl FjallKv {
     }
 
     /// Writes all memtables to tables, so that no older journal is needed.
-    fn write_tables(&self) -> Result<(), StoreError> {
+    fn write_tables(&self) -> Result<()> {
         self.commit(vec![filler(None)])?;
         let written = self.keyspaces().iter().try_for_each(|keyspace| {
             keyspace.rotate_memtable()?;

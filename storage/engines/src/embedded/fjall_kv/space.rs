@@ -12,7 +12,7 @@ use fjall::compaction::filter::{
     CompactionFilter, CompactionFilterResult, Context, Factory, ItemAccessor, Verdict,
 };
 use fjall::{AbstractTree, Keyspace};
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::{FjallKv, MEMTABLE_BYTES, failed};
 use crate::embedded::disk_space::{Demand, POLL_INTERVAL, SpaceMonitor};
@@ -70,7 +70,7 @@ impl FjallKv {
 
     /// Empties the redo file, and deletes the tables that compactions have replaced. fjall would
     /// keep them until more is written, which they may prevent.
-    pub(in crate::embedded) fn release_space(&self) -> Result<(), StoreError> {
+    pub(in crate::embedded) fn release_space(&self) -> Result<()> {
         let (redo_file, supervisor) = (self.redo_file.lock(), &self.db.supervisor);
         if self.redo_mark()?.is_none() {
             redo_file.clear()?;

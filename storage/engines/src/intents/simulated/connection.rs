@@ -6,7 +6,7 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{Result, Row, RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
 use zajil_tasks::boxed;
 
 use super::{Database, Request, at_once};
@@ -101,7 +101,7 @@ impl Connection {
         turn.await.map(|(_, fault)| fault)
     }
 
-    async fn next_read(&self) -> Result<(), StoreError> {
+    async fn next_read(&self) -> Result<()> {
         self.next_request().await.map_or(Ok(()), |_| Err(timeout()))
     }
 
@@ -134,7 +134,7 @@ fn timeout() -> StoreError {
 
 #[boxed]
 impl Partitions for Connection {
-    async fn read(&self, key: &RowKey) -> Result<StoredRow, StoreError> {
+    async fn read(&self, key: &RowKey) -> Result<StoredRow> {
         self.next_read().await?;
         Ok(self.database.lock().row(key))
     }
@@ -147,14 +147,14 @@ impl Partitions for Connection {
         self.send(Request::Swap(swaps.to_vec())).await
     }
 
-    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<(), StoreError> {
+    async fn put(&self, rows: &[RowWrite], stamp: i64) -> Result<()> {
         match self.send(Request::Put(rows.to_vec(), stamp)).await {
             Swapped::Applied => Ok(()),
             failed => Err(failed.into_error()),
         }
     }
 
-    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>, StoreError> {
+    async fn intent_in(&self, slot: u8) -> Result<Option<Intent>> {
         self.next_read().await?;
         Ok(self.database.lock().slots.get(&slot).cloned())
     }
@@ -164,7 +164,7 @@ impl Partitions for Connection {
         self.send(request).await
     }
 
-    async fn unfinished_intents(&self) -> Result<Vec<IntentId>, StoreError> {
+    async fn unfinished_intents(&self) -> Result<Vec<IntentId>> {
         self.next_read().await?;
         let database = self.database.lock();
         let unfinished = database.slots.values().filter(|one| !one.is_finished());
@@ -190,7 +190,7 @@ impl Partitions for Connection {
 
 #[boxed]
 impl RowStore for Connection {
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult> {
         intents::write(self, rows).await
     }
 
@@ -198,11 +198,11 @@ impl RowStore for Connection {
         false
     }
 
-    async fn finish_open_writes(&self) -> Result<bool, StoreError> {
+    async fn finish_open_writes(&self) -> Result<bool> {
         intents::finish_all(self).await
     }
 
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>> {
         let value = intents::visible_value(self, key, self.read(key).await?).await?;
         let key = key.clone();
         Ok(value.map(|value| Row { key, value }))
@@ -215,7 +215,7 @@ impl RowStore for Connection {
         after: Option<&[u8]>,
         limit: usize,
         reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<Vec<Row>> {
         self.next_read().await?;
         let is_listed = |key: &&RowKey| {
             let is_behind = |after: &[u8]| *key.sort != *after && (*key.sort < *after) == reverse;

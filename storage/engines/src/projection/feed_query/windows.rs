@@ -3,7 +3,7 @@
 //! A page of an account with hundreds of shards takes hardly an item from each. Without windows,
 //! every page of a reader that is behind would scan all of them.
 
-use zajil_storage::{Cursor, FeedKey, FeedQuery, StoreError};
+use zajil_storage::{Cursor, FeedKey, FeedQuery, Result};
 
 use crate::kv::Kv;
 use crate::projection::Projection;
@@ -38,7 +38,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         query: &FeedQuery,
         items: &mut Vec<FeedEntry>,
-    ) -> Result<Option<Cursor>, StoreError> {
+    ) -> Result<Option<Cursor>> {
         let (state, mut from) = (self.state.read(), query.from.unwrap_or_default());
         let windows = state
             .feed_windows
@@ -58,7 +58,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns at least the items of a query, and keeps the first as a window.
-    pub(crate) fn read_feed_ahead(&self, query: &FeedQuery) -> Result<Vec<FeedEntry>, StoreError> {
+    pub(crate) fn read_feed_ahead(&self, query: &FeedQuery) -> Result<Vec<FeedEntry>> {
         let (key, from) = (query.key, query.from.unwrap_or_default());
         let all = self
             .feed(key, query.from, query.limit.max(WINDOW_ITEMS))?

@@ -42,7 +42,7 @@ struct StoppingKv {
 }
 
 impl Kv for StoppingKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         self.inner.get(space, key)
     }
 
@@ -52,7 +52,7 @@ impl Kv for StoppingKv {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         self.inner.scan(space, range, direction, visit)?;
         let mut armed = self.scan.lock();
         let stop = armed.take_if(|(tag, _)| range.from.first() == Some(tag));
@@ -63,7 +63,7 @@ impl Kv for StoppingKv {
         Ok(())
     }
 
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()> {
         let stop = self.commit.lock().take();
         if let Some(stop) = stop {
             stop.wait();
@@ -75,7 +75,7 @@ impl Kv for StoppingKv {
         self.inner.periods()
     }
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+    fn drop_period(&self, period: u32) -> Result<()> {
         self.inner.drop_period(period)
     }
 }

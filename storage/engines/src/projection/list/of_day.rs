@@ -1,6 +1,6 @@
 //! Narrows a list to one day of sending.
 
-use zajil_storage::{DayFilter, ListFilter, StoreError};
+use zajil_storage::{DayFilter, ListFilter, Result};
 
 use super::QueueWalk;
 use crate::kv::Kv;
@@ -16,7 +16,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         whole: &[QueueWalk],
         filter: &DayFilter,
-    ) -> Result<Vec<QueueWalk>, StoreError> {
+    ) -> Result<Vec<QueueWalk>> {
         let mut walks = Vec::new();
         for group in whole.chunks(READ_TOGETHER) {
             let spans = Vec::from_iter(group.iter().map(|walk| [walk.queue; 2]));

@@ -17,7 +17,7 @@ struct CountingLog {
 }
 
 impl ChunkSource for CountingLog {
-    fn chunk(&self, lsn: u64, _: u32) -> Result<Arc<Chunk>, StoreError> {
+    fn chunk(&self, lsn: u64, _: u32) -> Result<Arc<Chunk>> {
         self.reads.fetch_add(1, Ordering::Relaxed);
         Ok(scheduled_chunk(lsn))
     }

@@ -5,7 +5,7 @@
 //! during one. Then all blocks are indexed, from the newest period to the oldest. Entries that
 //! exist already are repeated, which does no harm.
 
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, continue_if};
@@ -33,7 +33,7 @@ pub(crate) struct Backfill {
 impl Backfill {
     /// Returns where the backfill of a projection continues after a start, or `None` if its index
     /// is complete.
-    pub(crate) fn load<K: Kv>(kv: &K, state: &ProjectionState) -> Result<Option<Self>, StoreError> {
+    pub(crate) fn load<K: Kv>(kv: &K, state: &ProjectionState) -> Result<Option<Self>> {
         if state.periods.is_empty() {
             return Ok(None);
         }
@@ -66,7 +66,7 @@ pub(super) fn write(applied: u64, backfill: Option<Backfill>) -> KvWrite {
     }
 }
 
-fn decode(bytes: &[u8]) -> Result<(u64, Option<Backfill>), StoreError> {
+fn decode(bytes: &[u8]) -> Result<(u64, Option<Backfill>)> {
     let mut reader = Reader::versioned("progress of the search index", VERSION, bytes)?;
     let applied = reader.number()?;
     if reader.is_empty() {
@@ -86,7 +86,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     /// Adds a few blocks to the search index. The next flush stores their entries together with the
     /// progress. After an error, the next call repeats the step.
-    pub(crate) fn backfill_step(&self) -> Result<(), StoreError> {
+    pub(crate) fn backfill_step(&self) -> Result<()> {
         let Some(backfill) = self.state.read().backfill else {
             return Ok(());
         };
@@ -116,7 +116,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(())
     }
 
-    fn next_blocks(&self, backfill: Backfill) -> Result<Vec<BlockKey>, StoreError> {
+    fn next_blocks(&self, backfill: Backfill) -> Result<Vec<BlockKey>> {
         let all = key::blocks();
         let range = KeyRange {
             from: all.from,

@@ -3,7 +3,7 @@
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::{Chunk, Message};
 use zajil_model::people::address::Address;
-use zajil_storage::{ListFilter, StoreError};
+use zajil_storage::{ListFilter, Result};
 
 use crate::codec::varint::{self, Reader};
 
@@ -84,7 +84,7 @@ pub(super) fn encode(entries: &[Entry]) -> Vec<u8> {
 }
 
 /// Visits the entries of a row.
-pub(super) fn decode(row: &[u8], mut visit: impl FnMut(Entry)) -> Result<(), StoreError> {
+pub(super) fn decode(row: &[u8], mut visit: impl FnMut(Entry)) -> Result<()> {
     let mut reader = Reader::versioned("search index", VERSION, row)?;
     let mut last = 0_i64;
     while !reader.is_empty() {

@@ -6,7 +6,7 @@
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::entry::{self, Entry};
 use crate::codec::varint::{self, Reader};
@@ -98,7 +98,7 @@ impl Node {
         kv: &K,
         period: u32,
         mut visit: impl FnMut(Entry),
-    ) -> Result<NodeState, StoreError> {
+    ) -> Result<NodeState> {
         let (children_key, mut state) = (self.children_key(), NodeState::default());
         scan_down(kv, period, &children_key, |key, value| {
             if key == children_key {
@@ -139,8 +139,8 @@ pub(super) fn read_hash_rows<K: Kv>(
     kv: &K,
     period: u32,
     hash: u32,
-    mut visit: impl FnMut(MessageId, &[u8]) -> Result<ControlFlow<()>, StoreError>,
-) -> Result<(), StoreError> {
+    mut visit: impl FnMut(MessageId, &[u8]) -> Result<ControlFlow<()>>,
+) -> Result<()> {
     let prefix = hash_prefix(hash);
     scan_down(kv, period, &prefix, |key, row| {
         let newest = key[prefix.len()..].first_chunk().copied();
@@ -155,7 +155,7 @@ fn hash_prefix(hash: u32) -> Vec<u8> {
     key
 }
 
-fn decode_children(bytes: &[u8]) -> Result<[Fill; CHILDREN], StoreError> {
+fn decode_children(bytes: &[u8]) -> Result<[Fill; CHILDREN]> {
     let mut reader = Reader::new("search index", bytes);
     let mut children = [Fill::default(); CHILDREN];
     for child in &mut children {
@@ -169,8 +169,8 @@ fn scan_down<K: Kv>(
     kv: &K,
     period: u32,
     prefix: &[u8],
-    mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StoreError>,
-) -> Result<(), StoreError> {
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>>,
+) -> Result<()> {
     let mut result = Ok(());
     let each = &mut |key: &[u8], value: &[u8]| {
         visit(key, value).unwrap_or_else(|error| {

@@ -7,7 +7,7 @@ use zajil_model::message::Chunk;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Phone;
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, ListRequest, MessageRecord};
+use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::*;
 use crate::codec::Record;
@@ -29,7 +29,7 @@ struct Disk {
 }
 
 impl ChunkSource for Arc<Disk> {
-    fn chunk(&self, lsn: u64, _: u32) -> Result<Arc<Chunk>, StoreError> {
+    fn chunk(&self, lsn: u64, _: u32) -> Result<Arc<Chunk>> {
         self.reads.fetch_add(1, Ordering::Relaxed);
         let chunk = self.chunks.lock().get(&lsn).cloned();
         chunk.ok_or(StoreError::Closed)
@@ -37,7 +37,7 @@ impl ChunkSource for Arc<Disk> {
 }
 
 impl Kv for Arc<Disk> {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>> {
         self.reads.fetch_add(1, Ordering::Relaxed);
         self.kv.get(space, key)
     }
@@ -48,16 +48,16 @@ impl Kv for Arc<Disk> {
         range: &KeyRange,
         direction: Direction,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         self.reads.fetch_add(1, Ordering::Relaxed);
         self.kv.scan(space, range, direction, visit)
     }
 
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<()> {
         self.commit_in_steps(writes, &|| {})
     }
 
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<()> {
         for write in writes {
             if is_of_index(&write.key) {
                 let size = write.key.len() + write.value.as_ref().map_or(0, Vec::len);
@@ -73,7 +73,7 @@ impl Kv for Arc<Disk> {
         self.kv.periods()
     }
 
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+    fn drop_period(&self, period: u32) -> Result<()> {
         self.kv.drop_period(period)
     }
 }

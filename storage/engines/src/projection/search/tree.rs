@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
-use zajil_storage::StoreError;
+use zajil_storage::Result;
 
 use super::entry::{self, Entry};
 use super::node::{self, CHILDREN, Fill, NODE_ROWS, Node};
@@ -43,7 +43,7 @@ pub(super) fn find<K: Kv>(
     hash: u32,
     before: MessageId,
     pending: &[MessageId],
-) -> Result<Matches, StoreError> {
+) -> Result<Matches> {
     let is_wanted = |id: &MessageId| *id < before && key::period_of(*id) == period;
     let mut ids: BTreeSet<MessageId> = pending.iter().copied().filter(is_wanted).collect();
     let matching = |entry: Entry| (entry.hash == hash && entry.id < before).then_some(entry.id);
@@ -80,7 +80,7 @@ pub(super) fn add<K: Kv>(
     root: Option<Fill>,
     entries: Vec<Entry>,
     pause: &dyn Fn(),
-) -> Result<(Fill, Vec<KvWrite>), StoreError> {
+) -> Result<(Fill, Vec<KvWrite>)> {
     let root = match root {
         Some(root) => root,
         None => Node::ROOT.read(kv, period, |_| {})?.fill,
@@ -106,7 +106,7 @@ struct TreeWriter<'a, K> {
 
 impl<K: Kv> TreeWriter<'_, K> {
     /// Adds entries to a node, and returns how full it is afterwards.
-    fn add(&mut self, node: Node, fill: Fill, mut new: Vec<Entry>) -> Result<Fill, StoreError> {
+    fn add(&mut self, node: Node, fill: Fill, mut new: Vec<Entry>) -> Result<Fill> {
         let entries = fill.entries + new.len();
         let fits = entries <= node.capacity();
         if fits && fill.rows < NODE_ROWS {
@@ -135,7 +135,7 @@ impl<K: Kv> TreeWriter<'_, K> {
         node: Node,
         mut children: [Fill; CHILDREN],
         entries: Vec<Entry>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<()> {
         let room = entries.len() / CHILDREN * 5 / 4;
         let mut parts: [Vec<Entry>; CHILDREN] = std::array::from_fn(|_| Vec::with_capacity(room));
         for entry in entries {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use zajil_model::cluster::lease::shard::LogSeals;
 use zajil_model::id::{Epoch, SHARD_BITS, Shard, TICKS_PER_BUCKET, Tick};
-use zajil_storage::StoreError;
+use zajil_storage::{Result, StoreError};
 use zajil_tasks::try_join_all;
 
 use crate::cql::context::{GroupContext, ShardContext};
@@ -39,10 +39,7 @@ pub(super) struct Survey {
 
 impl Survey {
     /// Also completes the last flush, where it has begun.
-    pub(super) async fn of(
-        context: &GroupContext,
-        stored: &StoredHead,
-    ) -> Result<Self, StoreError> {
+    pub(super) async fn of(context: &GroupContext, stored: &StoredHead) -> Result<Self> {
         let (group, head) = (context.group, &stored.head);
         Box::pin(complete_last_flush(context, stored)).await?;
         let read = |shard| projected(context.of(shard));
@@ -99,7 +96,7 @@ const fn tick(lsn: u64) -> Tick {
     Tick(lsn >> SHARD_BITS)
 }
 
-async fn projected(context: ShardContext) -> Result<ProjectionPosition, StoreError> {
+async fn projected(context: ShardContext) -> Result<ProjectionPosition> {
     let stored = kv_table::read_key(&context, KvSpace::Main, key::PROJECTED).await?;
     let position = stored.map(|bytes| ProjectionPosition::decode(&bytes));
     Ok(position.transpose()?.unwrap_or_default())
@@ -107,10 +104,7 @@ async fn projected(context: ShardContext) -> Result<ProjectionPosition, StoreErr
 
 /// A flush contains only changes, so it would damage a projection that lacks the flush before it.
 /// Where the last flush has not begun, or is missing itself, the replay takes its place.
-async fn complete_last_flush(
-    context: &GroupContext,
-    stored: &StoredHead,
-) -> Result<(), StoreError> {
+async fn complete_last_flush(context: &GroupContext, stored: &StoredHead) -> Result<()> {
     let shards = match redo_log::last_changes(context, stored, None).await {
         Err(StoreError::Corrupt { .. }) => Vec::new(),
         read => read?,
@@ -125,7 +119,7 @@ async fn complete_last_flush(
 }
 
 /// Whether the table has a later flush, or the first value that this one writes to a partition.
-async fn has_begun(context: &ShardContext, changes: &KvChanges) -> Result<bool, StoreError> {
+async fn has_begun(context: &ShardContext, changes: &KvChanges) -> Result<bool> {
     if let Some(Some(bytes)) = changes.get(&(KvSpace::Main, key::PROJECTED.to_vec())) {
         let flushed = ProjectionPosition::decode(bytes)?;
         if projected(context.clone()).await?.applied >= flushed.applied {

@@ -1,6 +1,6 @@
 //! Binary format of the intents of version 0.7: the old and the new value of each row.
 
-use zajil_storage::{RowKey, StoreError};
+use zajil_storage::{Result, RowKey};
 
 use crate::codec::read_table;
 use crate::codec::varint::Reader;
@@ -27,7 +27,7 @@ impl RowIntent {
     }
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>, StoreError> {
+pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>> {
     let mut reader = Reader::versioned("intent", VERSION, bytes)?;
     let count = reader.small()?;
     let mut changes = Vec::new();

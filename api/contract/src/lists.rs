@@ -7,7 +7,7 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 pub use zajil_model::contacts::column::{Condition, DateOrder, Operator, is_language, value_key};
 use zajil_model::contacts::column::{CountedColumn, Uncompared};
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem::Problem;
 
 use crate::causes::Cause;
 use crate::contacts::ImportedContacts;
@@ -215,16 +215,8 @@ impl FromValue for Conditions {
     const IS_LIST: bool = true;
 
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let items = field::list(value)?;
-        if items.len() > MAX_CONDITIONS {
-            return Err(problem::too_many(MAX_CONDITIONS));
-        }
         let read = |item| Condition::parse(&field::text(1, MAX_CONDITION)(item)?);
-        items
-            .into_iter()
-            .map(read)
-            .collect::<Result<_, _>>()
-            .map(Self)
+        field::list_of(value, MAX_CONDITIONS, read).map(Self)
     }
 
     fn value_schema() -> RefOr<Schema> {

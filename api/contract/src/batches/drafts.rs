@@ -315,12 +315,7 @@ pub struct FilterColumns(pub Vec<String>);
 
 impl FromValue for FilterColumns {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let names = field::list(value)?;
-        if names.len() > MAX_COLUMNS {
-            return Err(problem::too_many(MAX_COLUMNS));
-        }
-        let names = names.into_iter().map(String::from_value);
-        names.collect::<Result<_, _>>().map(Self)
+        field::list_of(value, MAX_COLUMNS, String::from_value).map(Self)
     }
 
     fn value_schema() -> RefOr<Schema> {

@@ -1,5 +1,7 @@
 //! The languages of a batch in which a column chooses the translation of each row.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -40,7 +42,7 @@ pub struct LanguageResults {
     /// Number of messages.
     pub rows: u64,
     /// Number of messages with each status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
     /// How many of the `failed` messages were left out on purpose.
     pub skipped: u64,
@@ -67,7 +69,7 @@ pub struct BatchTranslation {
     pub components: TemplateComponents,
     /// The values that it has in place of the campaign's `parameters`.
     #[serde(default)]
-    pub parameters: std::collections::BTreeMap<String, String>,
+    pub parameters: BTreeMap<String, String>,
     /// Id of the file that it has in place of the campaign's, while the account has it.
     pub media_id: Option<u64>,
 }

@@ -1,5 +1,7 @@
 //! Responses about batches.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,7 +34,7 @@ pub struct BatchContent {
     pub translations: Vec<BatchTranslation>,
     /// The values of its variables.
     #[serde(default)]
-    pub parameters: std::collections::BTreeMap<String, String>,
+    pub parameters: BTreeMap<String, String>,
     /// Id of the file of all messages whose translation has none of its own, while the account
     /// has it.
     pub media_id: Option<u64>,
@@ -206,7 +208,7 @@ pub struct BatchDetail {
     /// Rows that were refused because of errors.
     pub refused: u64,
     /// Number of messages with each status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
     /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
     /// failures.

@@ -62,12 +62,7 @@ impl FromValue for SkippedColumns {
     const IS_LIST: bool = true;
 
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let items = field::list(value)?;
-        if items.len() > MAX_COLUMNS {
-            return Err(problem::too_many(MAX_COLUMNS));
-        }
-        let names = items.into_iter().map(field::any_text);
-        names.collect::<Result<_, _>>().map(Self)
+        field::list_of(value, MAX_COLUMNS, field::any_text).map(Self)
     }
 
     fn value_schema() -> RefOr<Schema> {

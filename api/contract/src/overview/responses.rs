@@ -1,5 +1,7 @@
 //! Responses about the overview.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -16,7 +18,7 @@ use crate::time::ApiTime;
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Overview {
     /// Messages that were created on this UTC day, by status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub today: Counts,
     /// Count of the messages that retention has not deleted yet.
     pub total: u64,
@@ -58,7 +60,7 @@ pub struct DayFigures {
     /// Start of the day.
     pub at: ApiTime,
     /// Messages that were sent or failed on it, by their present status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
     /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
     /// failures.
@@ -74,7 +76,7 @@ pub struct SentMessages {
     /// For a campaign: its rows that match, whatever their day and `client_ref`.
     pub total: Option<u64>,
     /// For a campaign: the names of the recipients who are contacts, by phone number.
-    pub names: std::collections::BTreeMap<String, String>,
+    pub names: BTreeMap<String, String>,
     /// What is needed to show the text of the template messages among them.
     pub templates: Vec<FilledTemplate>,
     /// Pass this as `cursor` to get the next page.
@@ -122,7 +124,7 @@ pub struct CountedBatch {
     #[serde(flatten)]
     pub batch: BatchSummary,
     /// Number of messages with each status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
     /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
     /// failures.
@@ -169,7 +171,7 @@ pub struct PeriodFigures {
     /// Count of the started campaigns that have such messages. Retries do not count.
     pub campaigns: u64,
     /// All messages, single ones and those of campaigns, by status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
     /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
     /// failures.
@@ -216,10 +218,10 @@ pub struct CountedInstance {
     pub quality: Option<Box<str>>,
     /// Messages that were sent or failed on this UTC day, by their present status.
     #[serde(default)]
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub sent_today: Counts,
     /// Messages that were created on this UTC day, by status.
-    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    #[schema(value_type = BTreeMap<String, u64>)]
     pub today: Counts,
     /// Messages without a final status, except those of drafts.
     pub waiting: u64,

@@ -88,6 +88,19 @@ pub fn list(value: JsonValue<'_>) -> Result<Vec<JsonValue<'_>>, Problem> {
     }
 }
 
+/// Reads an array of at most `max` items, each with `read`.
+pub(crate) fn list_of<'a, T>(
+    value: JsonValue<'a>,
+    max: usize,
+    read: impl FnMut(JsonValue<'a>) -> Result<T, Problem>,
+) -> Result<Vec<T>, Problem> {
+    let items = list(value)?;
+    if items.len() > max {
+        return Err(problem::too_many(max));
+    }
+    items.into_iter().map(read).collect()
+}
+
 /// Reads a boolean, also as forms and PHP write it.
 pub fn boolean(value: JsonValue<'_>) -> Result<bool, Problem> {
     match scalar(value).as_deref() {

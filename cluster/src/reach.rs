@@ -35,7 +35,7 @@ pub struct CutStatus {
 #[derive(Debug, Default)]
 pub(crate) struct ReachView {
     /// The nodes that the probes of this node do not reach.
-    pub(crate) unreached: BTreeSet<NodeId>,
+    unreached: BTreeSet<NodeId>,
     pub(crate) cuts: Vec<CutStatus>,
     /// The member rows, as they were last read or written.
     members: BTreeMap<NodeId, Member>,

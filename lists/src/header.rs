@@ -59,7 +59,7 @@ impl HeadRow {
 }
 
 /// Removes spaces and invisible characters at the start and end of a name.
-pub(crate) fn clean_name(name: &str) -> String {
+fn clean_name(name: &str) -> String {
     let outer = |it: char| it.is_whitespace() || phone::is_invisible(it);
     name.trim_matches(outer).to_owned()
 }

@@ -16,7 +16,7 @@ const LENGTH: usize = 4;
 
 /// Maximum length of a header. The maximum length of a frame is this plus the maximum body length
 /// of its traffic class. Current headers have less than 100 bytes.
-pub(super) const HEAD_ROOM: usize = 1_024;
+const HEAD_ROOM: usize = 1_024;
 
 /// Maximum length of an error text: enough to see the cause.
 const FAILURE_LIMIT: usize = 1_024;

@@ -189,7 +189,7 @@ impl Hello {
         Ok(())
     }
 
-    pub(super) fn check_meant(&self, node: NodeId) -> Result<(), HandshakeError> {
+    fn check_meant(&self, node: NodeId) -> Result<(), HandshakeError> {
         if self.node == node.0 {
             return Ok(());
         }

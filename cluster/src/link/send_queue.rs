@@ -15,10 +15,10 @@ use tokio::time::Instant;
 use super::frame::Frame;
 
 /// Maximum number of queued frames: enough for a burst of small ones during one write.
-pub(super) const MAX_FRAMES: usize = 1_024;
+const MAX_FRAMES: usize = 1_024;
 
 /// Maximum number of queued bytes. A frame longer than this waits until the queue is empty.
-pub(super) const MAX_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 
 /// Maximum number of queued small frames: pings, cancellations and refusals. They do not count
 /// towards the limits above. If so many are waiting, the peer has stopped reading.

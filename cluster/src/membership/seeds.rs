@@ -17,7 +17,7 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Delay before the first warning about a silent seed. If all nodes of a cluster start at the same
 /// time, the seeds respond only after a moment.
-pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Interval between the first two warnings about the same seed. It doubles up to
 /// [`MAX_WARNING_INTERVAL`].

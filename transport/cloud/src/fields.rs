@@ -25,7 +25,7 @@ pub(crate) const MESSAGING_ACCOUNT_ID: &str = "messaging_account_id";
 /// Whether marketing templates go through the Marketing Messages API where Meta allows both routes.
 pub(crate) const MARKETING_MESSAGES: &str = "marketing_messages";
 /// Secret that authorizes requests.
-pub(crate) const ACCESS_TOKEN: &str = "access_token";
+const ACCESS_TOKEN: &str = "access_token";
 
 /// Secret that signs callbacks.
 pub(crate) const APP_SECRET: &str = "app_secret";

@@ -75,7 +75,7 @@ impl Inbox {
         }
     }
 
-    pub(crate) async fn receive(&self, client: &Client, batch: &[Decrypted]) -> Result<()> {
+    async fn receive(&self, client: &Client, batch: &[Decrypted]) -> Result<()> {
         let _running = self.receiving.running.token();
         let own = own_addresses(client);
         let mut events = Vec::new();

@@ -12,7 +12,7 @@ use zajil_storage::{FeedKey, FeedStream, RowKey, Table};
 use crate::kv::{KeyRange, KvSpace, after_prefix};
 
 /// Length of a period, the unit in which retention deletes data: one week.
-pub(crate) const PERIOD_SECONDS: i64 = 7 * 86_400;
+const PERIOD_SECONDS: i64 = 7 * 86_400;
 
 pub(crate) const PERIOD_DAYS: i32 = 7;
 

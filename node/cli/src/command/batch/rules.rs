@@ -95,10 +95,7 @@ impl TimeOptions {
     }
 }
 
-pub(crate) fn or_none<T>(
-    text: &str,
-    parse: impl Fn(&str) -> Result<T, String>,
-) -> Result<OrNone<T>, String> {
+fn or_none<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<OrNone<T>, String> {
     (text != NONE).then(|| parse(text)).transpose().map(OrNone)
 }
 

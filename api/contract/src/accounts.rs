@@ -17,7 +17,7 @@ use crate::route::Access::User;
 use crate::route::routes;
 use crate::validate::request_body;
 use crate::validate::typed::{Setting, read_strictly};
-use crate::validate::values::{Text, Whole};
+use crate::validate::values::{Count, Text};
 use crate::words;
 
 mod marketing_cap;
@@ -154,10 +154,10 @@ request_body! {
         opt_out_confirmation: Option<Option<Text<0, { confirmation::MAX_TEXT }>>>,
         // The operator's limits, so that a client can send back the settings that it was shown.
         #[schema(ignore)]
-        max_rate_limit: Option<Option<Whole<u64, 0, { i64::MAX }>>>,
+        max_rate_limit: Option<Option<Count>>,
         #[schema(ignore)]
-        max_instances: Option<Option<Whole<u64, 0, { i64::MAX }>>>,
+        max_instances: Option<Option<Count>>,
         #[schema(ignore)]
-        max_daily_cap: Option<Option<Whole<u64, 0, { i64::MAX }>>>,
+        max_daily_cap: Option<Option<Count>>,
     }
 }

@@ -9,7 +9,7 @@ use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, routes};
 use crate::validate::request_body;
 use crate::validate::typed::read_strictly;
-use crate::validate::values::Whole;
+use crate::validate::values::Count;
 
 request_body! {
     /// A column to delete from all contacts.
@@ -20,7 +20,7 @@ request_body! {
         /// Only count the contacts that have the column, as `matched`. Default: false.
         dry_run: Option<bool>,
         /// Nothing is changed unless exactly so many contacts have the column.
-        expected: Option<Whole<u64, 0, { i64::MAX }>>,
+        expected: Option<Count>,
         /// The `next_cursor` of the previous step.
         cursor: Option<String>,
     }

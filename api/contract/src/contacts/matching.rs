@@ -15,7 +15,7 @@ use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, about, routes};
 use crate::validate::request_body;
 use crate::validate::typed::read_strictly;
-use crate::validate::values::{Text, Whole};
+use crate::validate::values::{Count, Text, Whole};
 
 request_body! {
     /// All contacts that match a filter.
@@ -32,7 +32,7 @@ request_body! {
         /// Must be true if there is no filter, so that an empty one changes nobody by mistake.
         all: Option<bool>,
         /// Nothing is changed unless exactly so many contacts match. Required for a deletion.
-        expected: Option<Whole<u64, 0, { i64::MAX }>>,
+        expected: Option<Count>,
         /// The `next_cursor` of the previous step.
         cursor: Option<String>,
     }

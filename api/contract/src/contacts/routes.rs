@@ -16,7 +16,7 @@ use crate::reports::FORMAT;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Content, File, Grant, Nothing, about, routes};
 use crate::validate::typed::read_strictly;
-use crate::validate::values::{Text, Whole};
+use crate::validate::values::{Count, Text};
 
 pub(super) const SEARCH: &str = "Only contacts with this text in their name, phone number or label";
 pub(super) const GROUP: &str = "Only contacts in this group";
@@ -270,7 +270,7 @@ routes! {
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
             consent: Conditions = (CONSENT),
             no_means: Conditions = (NO_MEANS),
-            unrecorded_noes: Whole<u64, 0, { i64::MAX }> = (UNRECORDED_NOES),
+            unrecorded_noes: Count = (UNRECORDED_NOES),
         ],
         upload: [
             Content::file("application/x-ndjson")
@@ -304,7 +304,7 @@ routes! {
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
             consent: Conditions = (CONSENT),
             no_means: Conditions = (NO_MEANS),
-            unrecorded_noes: Whole<u64, 0, { i64::MAX }> = (UNRECORDED_NOES),
+            unrecorded_noes: Count = (UNRECORDED_NOES),
         ],
         upload: [
             Content::file("application/x-ndjson")

@@ -3,7 +3,7 @@
 use crate::keys::HIGHEST_RATE_LIMIT;
 use crate::operations::MAX_WORDS;
 use crate::validate::request_body;
-use crate::validate::values::{Text, Whole};
+use crate::validate::values::{Count, Text, Whole};
 
 request_body! {
     /// The name and the limits of an account. Missing fields stay as they are.
@@ -14,10 +14,10 @@ request_body! {
         /// Highest quota of an API key, in requests per hour. 0 removes the limit.
         max_rate_limit: Option<Whole<u64, 0, HIGHEST_RATE_LIMIT>>,
         /// Most numbers that the account may have, including simulated ones. 0 removes the limit.
-        max_instances: Option<Whole<u64, 0, { i64::MAX }>>,
+        max_instances: Option<Count>,
         /// Highest daily cap of each number. Numbers with a higher cap or none get this one. 0 removes
         /// the limit.
-        max_daily_cap: Option<Whole<u64, 0, { i64::MAX }>>,
+        max_daily_cap: Option<Count>,
     }
 }
 

@@ -13,7 +13,7 @@ use zajil_model::problem::Problem;
 use crate::json::JsonValue;
 use crate::keys::HIGHEST_RATE_LIMIT;
 use crate::validate::typed::FromValue;
-use crate::validate::values::{IdOrName, Text, Whole};
+use crate::validate::values::{Count, IdOrName, Text, Whole};
 use crate::validate::{field, request_body};
 
 /// Maximum length of a state, a name, an email address or a password.
@@ -60,10 +60,10 @@ request_body! {
         /// Highest quota of an API key, in requests per hour. 0 removes the limit.
         max_rate_limit: Option<Whole<u64, 0, HIGHEST_RATE_LIMIT>>,
         /// Most numbers that the account may have, including simulated ones. 0 removes the limit.
-        max_instances: Option<Whole<u64, 0, { i64::MAX }>>,
+        max_instances: Option<Count>,
         /// Highest daily cap of each number. Numbers with a higher cap or none get this one. 0 removes
         /// the limit.
-        max_daily_cap: Option<Whole<u64, 0, { i64::MAX }>>,
+        max_daily_cap: Option<Count>,
         /// New name of the account.
         name: Option<Text<1, MAX_WORDS>>,
     }

@@ -23,6 +23,9 @@ pub struct Text<const MIN: usize, const MAX: usize>(pub String);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Whole<T, const MIN: i64, const MAX: i64>(pub T);
 
+/// An integer from 0 on, with no limit of its own.
+pub type Count = Whole<u64, 0, { i64::MAX }>;
+
 /// A text that the `model` crate validates later. An absent text is read as an empty one.
 #[derive(Debug, Default)]
 pub struct TextOrEmpty(pub String);

@@ -42,6 +42,19 @@ macro_rules! reading {
     };
 }
 
+/// Like `reading!`, with the choices that only a list of contacts has.
+macro_rules! reading_contacts {
+    ($route:ident, $visit:ident) => {
+        reading!($route, $visit)
+            .date_order(choice($visit, "date_order"))
+            .skip_columns(skipped_columns($visit))
+            .consent(consent::declared($visit))
+            .only(consent::ignored($visit))
+            .no_means(consent::no_meanings($visit))
+            .update_names($visit.form.has("update_names"))
+    };
+}
+
 pub(crate) async fn form(visit: &Visit) -> Outcome {
     let country = visit.get(GetAccount::call()).await?.country;
     let groups = visit.get(ListContactGroups::call()).await?;
@@ -54,14 +67,8 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn preview_contacts(visit: &Visit) -> Outcome {
-    let call = reading!(PreviewContactImport, visit)
-        .group_id(visit.form.optional("group_id"))
-        .date_order(choice(visit, "date_order"))
-        .skip_columns(skipped_columns(visit))
-        .consent(consent::declared(visit))
-        .only(consent::ignored(visit))
-        .no_means(consent::no_meanings(visit))
-        .update_names(visit.form.has("update_names"));
+    let call =
+        reading_contacts!(PreviewContactImport, visit).group_id(visit.form.optional("group_id"));
     preview(visit, call).await
 }
 
@@ -75,15 +82,9 @@ pub(crate) async fn contacts(visit: &Visit) -> Outcome {
         Some(name) => named_group(visit, name).await?.id.into(),
         None => visit.form.number("group_id"),
     };
-    let call = reading!(ImportContacts, visit)
+    let call = reading_contacts!(ImportContacts, visit)
         .group_id(group)
-        .date_order(choice(visit, "date_order"))
-        .skip_columns(skipped_columns(visit))
-        .consent(consent::declared(visit))
-        .only(consent::ignored(visit))
-        .no_means(consent::no_meanings(visit))
-        .unrecorded_noes(choice(visit, "unrecorded_noes"))
-        .update_names(visit.form.has("update_names"));
+        .unrecorded_noes(choice(visit, "unrecorded_noes"));
     import(visit, call, "/console/contacts").await
 }
 

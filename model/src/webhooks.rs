@@ -17,8 +17,8 @@ mod format;
 mod gap;
 mod health;
 mod parking;
-mod retries;
-mod retry;
+mod retry_policy;
+mod retry_queue;
 mod selection;
 
 pub use concurrency::{DEFAULT_MAX_IN_FLIGHT, MIN_IN_FLIGHT};
@@ -36,5 +36,5 @@ pub use health::{
     DISABLED_AFTER, EndpointHealth, MAX_PROBE_WAIT, MAX_RETRY_AFTER, MIN_PROBE_WAIT, OUTAGE_AFTER,
 };
 pub use parking::{BlockKey, ParkedBlock, Parking, RECALLED_BLOCKS, Recall};
-pub use retry::{KEPT_FOR, Retry};
+pub use retry_policy::{KEPT_FOR, Retry};
 pub use selection::{Selection, StatusEvents};

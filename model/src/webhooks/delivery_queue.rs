@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::chats::{Chats, Place};
 use super::concurrency::Concurrency;
 use super::feed_window::FeedWindow;
-use super::retries::Retries;
+use super::retry_queue::Retries;
 use super::{
     DeliveryId, EndpointHealth, FeedItem, FeedPart, FeedPosition, Parking, QueuedEvent, Retry,
 };

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tracing::Instrument as _;
 use zajil_model::id::{AccountId, Shard};
-use zajil_model::people::erasure::SCRUB_INTERVAL;
+use zajil_model::people::scrub_times::SCRUB_INTERVAL;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;

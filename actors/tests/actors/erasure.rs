@@ -12,7 +12,7 @@ use zajil_actors::idempotency::{IdempotencyStatus, Scope};
 use zajil_model::contacts::NewContact;
 use zajil_model::contacts::column::Columns;
 use zajil_model::message::lifecycle::Status;
-use zajil_model::people::erasure::GONE_AFTER_RETENTION;
+use zajil_model::people::scrub_times::GONE_AFTER_RETENTION;
 use zajil_storage::Store;
 use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::people::address::Address;
-use zajil_model::people::erasure::SCRUB_INTERVAL;
+use zajil_model::people::scrub_times::SCRUB_INTERVAL;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,

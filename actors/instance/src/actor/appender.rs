@@ -20,7 +20,7 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError};
 use crate::actor::InstanceMsg;
 use crate::actor::actor_context::ActorContext;
 use crate::actor::handle::InstanceHandle;
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 use crate::actor::requests::answer;
 use crate::context::InstanceContext;
 

@@ -13,7 +13,7 @@ use zajil_model::instance::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap, TW
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
-use crate::actor::outbox::RETRY_DELAY;
+use crate::actor::paced_outbox::RETRY_DELAY;
 use crate::context::InstanceContext;
 
 /// Row in the store. The epoch (ownership period of the shard) distinguishes the reservations of

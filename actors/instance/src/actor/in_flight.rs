@@ -10,7 +10,7 @@ use zajil_model::message::wa_id::WaId;
 use zajil_model::people::address::Address;
 use zajil_model::time::Mono;
 
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 
 /// Divisor of the moving average of the latency: each answer counts for a sixteenth.
 const LATENCY_DIVISOR: u32 = 16;

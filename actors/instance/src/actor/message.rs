@@ -26,7 +26,7 @@ use crate::actor::expiry_scan::ScannedPage;
 use crate::actor::handover::InstanceHandover;
 use crate::actor::inbox::LoadedChunks;
 use crate::actor::renewal::{Renewal, RenewalRead, RenewalWritten};
-use crate::actor::schedule::DueMessages;
+use crate::actor::scheduled_messages::DueMessages;
 use crate::commands::obstacle::GetObstacle;
 use crate::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 

@@ -13,7 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_transport::Outbound;
 
 use crate::actor::message_window::QueuedMessage;
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 
 #[derive(Debug)]
 pub(super) struct OptOutCheck {

@@ -20,7 +20,7 @@ use zajil_storage::{RowWrite, StoreError};
 
 use crate::actor::actor_context::ActorContext;
 use crate::actor::appender::{AppendContent, AppendResult, Appender};
-use crate::actor::outbox::{Outbox, PreparedMessage};
+use crate::actor::paced_outbox::{Outbox, PreparedMessage};
 use crate::actor::requests::answer;
 
 /// Maximum delay of an outcome, so that many share one append (`docs/internals/ARCHITECTURE.md#limits`).

@@ -15,7 +15,7 @@ use zajil_model::time::{Mono, Timestamp};
 use crate::actor::InstanceState;
 use crate::actor::daily_limit::ReplyWindow;
 use crate::actor::message_window::QueuedMessage;
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 
 /// Target of the line that each attempt has in the log. The manual names it.
 const ATTEMPT_LOG: &str = "zajil_actors::attempts";

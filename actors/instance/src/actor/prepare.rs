@@ -19,7 +19,7 @@ use zajil_storage::StoreError;
 use crate::actor::InstanceState;
 use crate::actor::holds::Delayed;
 use crate::actor::message_window::QueuedMessage;
-use crate::actor::outbox::{PreparedMessage, RETRY_DELAY};
+use crate::actor::paced_outbox::{PreparedMessage, RETRY_DELAY};
 use crate::actor::places::{self, NextTurn};
 
 impl InstanceState {

@@ -6,7 +6,7 @@ use zajil_model::instance::send_window::KEPT_CAPACITY;
 use zajil_model::message::Lane;
 use zajil_model::time::{Mono, Timestamp};
 
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 
 /// Numbers of messages, in the order of [`Lane::ALL`].
 #[derive(Default)]

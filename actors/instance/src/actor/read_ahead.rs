@@ -15,7 +15,7 @@ use crate::actor::corruption::ReadSource;
 use crate::actor::expiry_index::IdRange;
 use crate::actor::inbox::{LoadedChunks, MIN_WINDOW, single};
 use crate::actor::queue_reader::ChunkOrder;
-use crate::actor::schedule::DueMessages;
+use crate::actor::scheduled_messages::DueMessages;
 
 impl InstanceState {
     /// Processes a chunk (messages that were accepted together) that a request sent.

@@ -15,7 +15,7 @@ use zajil_transport::Outbound;
 
 use crate::actor::InstanceState;
 use crate::actor::message_window::QueuedMessage;
-use crate::actor::outbox::PreparedMessage;
+use crate::actor::paced_outbox::PreparedMessage;
 
 impl InstanceState {
     /// Submits the prepared messages that are due. Returns whether there were any. If so, the actor

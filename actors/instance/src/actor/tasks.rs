@@ -16,7 +16,7 @@ use crate::actor::expiry_scan::{ScannedPage, scan_page};
 use crate::actor::inbox::LoadedChunks;
 use crate::actor::queue_reader::QueueRead;
 use crate::actor::read_tracker::ReadId;
-use crate::actor::schedule::DueMessages;
+use crate::actor::scheduled_messages::DueMessages;
 
 /// Maximum size of the messages that one read of a queue returns. The first chunk (messages that
 /// were accepted together) can exceed it.

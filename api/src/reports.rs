@@ -26,11 +26,11 @@ use crate::instances::lookup::{InstanceNames, instances_with_deleted};
 use crate::lists::csv_text::CsvText;
 use crate::stats::counts;
 use crate::stats::period::{bill_of, query_of, sum_of};
-use sent::SentPeriod;
+use figures::SentPeriod;
 
 pub(crate) mod conversions;
+pub(crate) mod figures;
 pub(crate) mod overview;
-pub(crate) mod sent;
 pub(crate) mod spreadsheet;
 
 pub(crate) fn serve(router: &mut Router) {

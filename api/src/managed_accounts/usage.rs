@@ -22,7 +22,7 @@ use crate::call::{Call, Reply};
 use crate::edge::error::Answer;
 use crate::instances::lookup::instances_with_deleted;
 use crate::lists::csv_text::CsvText;
-use crate::reports::sent::SentPeriod;
+use crate::reports::figures::SentPeriod;
 use crate::reports::spreadsheet::{count_cell, counts_of, download_period};
 use crate::reports::{period_of, show_categories};
 use crate::stats::period::{bill_of, query_of};

@@ -13,7 +13,7 @@ use crate::call::Call;
 use crate::cost::show_cost;
 use crate::edge::error::Answer;
 use crate::instances::lookup::instances_with_deleted;
-use crate::reports::sent::read_campaigns;
+use crate::reports::figures::read_campaigns;
 use crate::state::Counted;
 use crate::stats::counts;
 use crate::stats::period::{bill_of, draft_messages, query_of, sum_of};

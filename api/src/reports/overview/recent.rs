@@ -11,7 +11,7 @@ use crate::auth::Caller;
 use crate::call::Call;
 use crate::edge::error::Answer;
 use crate::instances::lookup::instances_with_deleted;
-use crate::reports::sent::SentPeriod;
+use crate::reports::figures::SentPeriod;
 use crate::state::Counted;
 use crate::stats::period::query_of;
 

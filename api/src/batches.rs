@@ -1,23 +1,19 @@
-//! Routes that list, show and control batches. A batch sends a message to each row of uploaded
-//! lists.
+//! Routes that list and show batches. A batch sends a message to each row of uploaded lists.
 
-use zajil_actors::batch::{BatchRecord, BatchUpdate, ShownColumns};
-use zajil_contract::batches::{
-    BatchDetail, BatchSummary, CancelBatch, GetBatch, ListBatches, PauseBatch, ResumeBatch,
-    SealBatch,
-};
+use zajil_actors::batch::{BatchRecord, ShownColumns};
+use zajil_contract::batches::{BatchDetail, BatchSummary, GetBatch, ListBatches};
 use zajil_contract::page::Paged;
-use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
 
 use crate::auth::Caller;
+use crate::call::Call;
 use crate::call::page;
 use crate::call::router::Router;
-use crate::call::{Call, Context, Reply};
 use crate::edge::error::{Answer, ApiError};
 use view::{show_batch_detail, show_batch_summary};
 
 mod audience;
+mod commands;
 mod content;
 mod create;
 mod downloads;
@@ -46,10 +42,10 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(list_batches)
         .serve(get_batch)
         .serve(start::start_batch)
-        .serve(seal_batch)
-        .serve(pause_batch)
-        .serve(resume_batch)
-        .serve(cancel_batch)
+        .serve(commands::seal_batch)
+        .serve(commands::pause_batch)
+        .serve(commands::resume_batch)
+        .serve(commands::cancel_batch)
         .serve(template::accept_batch_template)
         .serve(audience::add_batch_audience)
         .serve(audience::preview_batch_audience)
@@ -122,54 +118,4 @@ async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
         return Box::pin(results::show_with_attempts(call, view)).await;
     }
     Ok(show_batch_detail(call, &view, Vec::new()).await)
-}
-
-async fn seal_batch(call: &Call<SealBatch>) -> Answer<Reply<BatchDetail>> {
-    change(call, call.id, BatchCommand::Seal).await
-}
-
-async fn pause_batch(call: &Call<PauseBatch>) -> Answer<Reply<BatchDetail>> {
-    change(call, call.id, BatchCommand::Pause).await
-}
-
-async fn resume_batch(call: &Call<ResumeBatch>) -> Answer<Reply<BatchDetail>> {
-    change(call, call.id, BatchCommand::Resume).await
-}
-
-async fn cancel_batch(call: &Call<CancelBatch>) -> Answer<Reply<BatchDetail>> {
-    change(call, call.id, BatchCommand::Cancel).await
-}
-
-async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Reply<BatchDetail>> {
-    call.run_once(async {
-        let record = find_record(call, id).await?;
-        let used_limit = if command == BatchCommand::Seal {
-            warnings::used_daily_limit(call, &record, None).await
-        } else {
-            Vec::new()
-        };
-        let BatchUpdate { view, barrier } = call
-            .batches()
-            .command(call.account, id, command)
-            .await
-            .map_err(|error| call.doubting(error))?;
-        call.warn(warnings::late(&view, call.now()));
-        call.warn(used_limit);
-        // A scheduled batch starts without a request, and rows can follow a start.
-        if command == BatchCommand::Seal {
-            call.warn(warnings::of_zones(call, &view).await);
-        }
-        if command == BatchCommand::Resume {
-            start::tell_of_pause(call, &view.record);
-        }
-        if command == BatchCommand::Cancel && view.record.life().state == BatchState::Finished {
-            call.set_message("Planned retry cancelled");
-            let open = retry::not_cancelled(call, &view.record).await;
-            call.warn(open);
-        }
-        call.confirmed_by(&barrier);
-
-        Ok(show_batch_detail(call, &view, barrier.missing).await)
-    })
-    .await
 }

@@ -182,15 +182,6 @@ impl Form {
     }
 }
 
-/// Sets fields of a request to the [`Form::optional`] values of the controls with the same names.
-/// The names have to agree, because an error about a field is shown at the control with its name.
-macro_rules! from_form {
-    ($request:expr, $form:expr, [$($name:ident),+ $(,)?]) => {
-        $request$(.$name($form.optional(stringify!($name))))+
-    };
-}
-pub(crate) use from_form;
-
 /// Replaces Arabic and Persian digits, and the Arabic decimal point.
 pub(crate) fn latin_digits(text: &str) -> String {
     let latin = |letter| match letter {

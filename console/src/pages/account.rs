@@ -10,7 +10,6 @@ use zajil_contract::accounts::{
 use zajil_contract::words::OptOutScope;
 
 use crate::failure::Outcome;
-use crate::form::from_form;
 use crate::view::OrEmpty;
 use crate::visit::Visit;
 
@@ -41,15 +40,13 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {
-    let change = from_form!(
-        AccountSettingsChange::fields(),
-        visit.form,
-        [country, list_language]
-    )
-    .given(
-        visit.form.contains("name").then(|| visit.form.text("name")),
-        |change, name| change.name(name),
-    );
+    let change = AccountSettingsChange::fields()
+        .given(
+            visit.form.contains("name").then(|| visit.form.text("name")),
+            |change, name| change.name(name),
+        )
+        .country(visit.form.optional("country"))
+        .list_language(visit.form.optional("list_language"));
     let call = UpdateAccount::call(change);
     visit.submit(call, "change", visit.path()).await
 }
@@ -70,13 +67,11 @@ pub(crate) async fn change_consent(visit: &Visit) -> Outcome {
         .text("stop_words")
         .split(['\n', ',', '،'])
         .map(str::trim);
-    let mut change = from_form!(
-        AccountSettingsChange::fields(),
-        form,
-        [ambiguous_words_stop, opt_out_confirmation]
-    )
-    .stop_words(Vec::from_iter(words.filter(|word| !word.is_empty())))
-    .possible_opt_outs_stop_marketing(form.has("stops_while_undecided"));
+    let mut change = AccountSettingsChange::fields()
+        .stop_words(Vec::from_iter(words.filter(|word| !word.is_empty())))
+        .ambiguous_words_stop(form.optional("ambiguous_words_stop"))
+        .possible_opt_outs_stop_marketing(form.has("stops_while_undecided"))
+        .opt_out_confirmation(form.optional("opt_out_confirmation"));
     let cap = json!({ "messages": form.number("messages"), "days": form.number("days") });
     let cap = json!(form.has("has_cap").then_some(cap));
     // Setting the cap asks all nodes, so it is sent only if it has changed.

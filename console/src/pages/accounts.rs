@@ -13,7 +13,6 @@ use zajil_contract::operations::{AccountDetail, NewAccount};
 
 use super::reports::cells::Cell;
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::view::counts::Quantity;
 use crate::view::paging::ROWS;
 use crate::view::period::PeriodChoice;
@@ -58,22 +57,24 @@ pub(crate) async fn download(visit: &Visit) -> Outcome {
 
 /// Leads to the limits of the new account.
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let fields = from_form!(NewAccount::fields(), visit.form, [name, country]);
+    let fields = NewAccount::fields()
+        .name(visit.form.optional("name"))
+        .country(visit.form.optional("country"));
     let account = visit.get(CreateManagedAccount::call(fields)).await?;
     visit.redirect(&format!("{LIST}/{}?done=create", account.id))
 }
 
 async fn read(visit: &Visit) -> Result<ManagedAccounts, Failure> {
     let form = &visit.form;
-    let call = from_form!(
-        ListManagedAccounts::call(),
-        form,
-        [period, search, attention, cursor]
-    )
-    .from(form.optional("first"))
-    .to(visit.day_after_last()?)
-    .real_only(true)
-    .per_page(ROWS);
+    let call = ListManagedAccounts::call()
+        .period(form.optional("period"))
+        .from(form.optional("first"))
+        .to(visit.day_after_last()?)
+        .real_only(true)
+        .search(form.optional("search"))
+        .attention(form.optional("attention"))
+        .per_page(ROWS)
+        .cursor(form.optional("cursor"));
     visit.get(call).await
 }
 

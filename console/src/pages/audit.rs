@@ -4,7 +4,6 @@ use askama::Template;
 use zajil_contract::audit::{AuditLine, ListAudit};
 
 use crate::failure::Outcome;
-use crate::form::from_form;
 use crate::view::OrEmpty;
 use crate::view::paging::Page;
 use crate::visit::Visit;
@@ -17,7 +16,11 @@ struct AuditPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call = from_form!(ListAudit::call(), visit.form, [actor, action, from, to]);
+    let call = ListAudit::call()
+        .actor(visit.form.optional("actor"))
+        .action(visit.form.optional("action"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"));
     let page = visit.list(call).await?;
     visit.render(&AuditPage { visit, page })
 }

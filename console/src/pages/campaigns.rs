@@ -25,7 +25,7 @@ use super::drafts::Shelf;
 use super::rules;
 use crate::api::Api;
 use crate::failure::{Failure, Outcome};
-use crate::form::{Form, from_form};
+use crate::form::Form;
 use crate::view::counts::{Quantity, Sums};
 use crate::view::notice::Notice;
 use crate::view::paging::Page;
@@ -55,8 +55,10 @@ pub(super) struct Tested<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call =
-        from_form!(ListBatchProgress::call(), visit.form, [state, search]).as_campaigns(true);
+    let call = ListBatchProgress::call()
+        .as_campaigns(true)
+        .state(visit.form.optional("state"))
+        .search(visit.form.optional("search"));
     let page = visit.list(call).await?;
     let drafts = Shelf::read(visit).await?;
     visit.render(&ListPage {

@@ -16,7 +16,7 @@ use zajil_contract::contacts::{
 };
 
 use crate::failure::{Failure, Outcome};
-use crate::form::{Form, from_form};
+use crate::form::Form;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
 use crate::view::field::Field;
@@ -77,13 +77,12 @@ pub(crate) async fn list(request: &Visit) -> Outcome {
 pub(crate) async fn export(visit: &Visit) -> Outcome {
     let filter = Filter::read(&visit.form);
     filter.check(visit)?;
-    let call = from_form!(
-        ExportContacts::call(),
-        visit.form,
-        [date_order, search, group_id]
-    )
-    .only(filter.only())
-    .format("excel_local");
+    let call = ExportContacts::call()
+        .only(filter.only())
+        .date_order(visit.form.optional("date_order"))
+        .search(visit.form.optional("search"))
+        .group_id(visit.form.optional("group_id"))
+        .format("excel_local");
     visit.api().download(call).await
 }
 
@@ -100,12 +99,11 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let contact = from_form!(
-        NewContact::fields(),
-        visit.form,
-        [name, phone_number, label]
-    )
-    .group_id(visit.form.number("group_id"));
+    let contact = NewContact::fields()
+        .name(visit.form.optional("name"))
+        .phone_number(visit.form.optional("phone_number"))
+        .label(visit.form.optional("label"))
+        .group_id(visit.form.number("group_id"));
     visit
         .submit(CreateContact::call(contact), "create", LIST)
         .await
@@ -114,12 +112,11 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 /// An empty field is sent as `null`, which clears it.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let cells = Some(columns::edited(visit)?).filter(|cells| !cells.0.is_empty());
-    let change = from_form!(
-        ContactChange::fields(),
-        visit.form,
-        [name, phone_number, label]
-    )
-    .given(cells, |change, cells| change.columns(cells));
+    let change = ContactChange::fields()
+        .given(cells, |change, cells| change.columns(cells))
+        .name(visit.form.optional("name"))
+        .phone_number(visit.form.optional("phone_number"))
+        .label(visit.form.optional("label"));
     let (api, form) = (visit.api(), &visit.form);
     let contact = api.get(UpdateContact::call(&visit.id, change)).await?;
     let selection = ContactSelection::fields().contact_ids([contact.id]);

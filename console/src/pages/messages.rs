@@ -18,7 +18,6 @@ use super::composer::{Composer, parameter};
 use super::numbers::{NumberChoice, SIMULATOR, transport_used};
 use super::templates;
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::security::own_page;
 use crate::view::OrEmpty;
 use crate::view::counts::filter_of;
@@ -67,14 +66,16 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
         .iter()
         .any(|name| visit.form.has(name));
     let (status, skipped) = filter_of(visit.form.optional("status"));
-    let call = from_form!(
-        ListSentMessages::call(),
-        visit.form,
-        [instance, from, to, batch_id, client_ref, cursor]
-    )
-    .real_only(numbers.has_real() && !is_narrowed)
-    .status(status)
-    .skipped(skipped);
+    let call = ListSentMessages::call()
+        .real_only(numbers.has_real() && !is_narrowed)
+        .status(status)
+        .skipped(skipped)
+        .instance(visit.form.optional("instance"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"))
+        .batch_id(visit.form.optional("batch_id"))
+        .client_ref(visit.form.optional("client_ref"))
+        .cursor(visit.form.optional("cursor"));
     let mut list = visit.get(call.per_page(ROWS)).await?;
     for row in &mut list.data {
         // The list has the name of a template, and people know it by its text.
@@ -95,7 +96,10 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn received(visit: &Visit) -> Outcome {
-    let call = from_form!(ListInbound::call(), visit.form, [instance, from, to]);
+    let call = ListInbound::call()
+        .instance(visit.form.optional("instance"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"));
     let page = visit.list(call).await?;
     let numbers = NumberChoice::read(visit).await?;
     visit.render(&ReceivedPage {

@@ -15,7 +15,7 @@ use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceSt
 use zajil_contract::route::{Call, Route};
 
 use crate::failure::{Failure, Outcome};
-use crate::form::{from_form, latin_digits};
+use crate::form::latin_digits;
 use crate::view::counts::{Quantity, Sums};
 use crate::view::field::Field;
 use crate::view::notice::Notice;
@@ -43,7 +43,9 @@ struct ListPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call = from_form!(ListInstanceStates::call(), visit.form, [search, attention]);
+    let call = ListInstanceStates::call()
+        .search(visit.form.optional("search"))
+        .attention(visit.form.optional("attention"));
     let page = visit.list(call).await?;
     visit.render(&ListPage { visit, page })
 }

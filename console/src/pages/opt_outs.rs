@@ -10,7 +10,6 @@ use zajil_contract::people::GetPerson;
 use zajil_contract::words::{OptOutScope, OptOutSource};
 
 use crate::failure::Outcome;
-use crate::form::from_form;
 use crate::view::OrEmpty;
 use crate::view::notice::Notice;
 use crate::view::paging::Page;
@@ -78,11 +77,10 @@ pub(crate) async fn export(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let opt_out = from_form!(
-        NewSuppression::fields(),
-        visit.form,
-        [phone_number, scope, reason]
-    );
+    let opt_out = NewSuppression::fields()
+        .phone_number(visit.form.optional("phone_number"))
+        .scope(visit.form.optional("scope"))
+        .reason(visit.form.optional("reason"));
     let reply = visit.api().call(CreateSuppression::call(opt_out)).await?;
     let notice = Notice::new(visit, &reply, "create", LIST);
     notice.unconfirmed(&reply.data.missing).answer()

@@ -18,7 +18,6 @@ use zajil_contract::words::ReplyState;
 
 use super::people::Conversation;
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::security::own_page;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
@@ -46,8 +45,11 @@ struct OptOutsPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call =
-        from_form!(ListReplies::call(), visit.form, [batch_id, before, cursor]).as_campaigns(true);
+    let call = ListReplies::call()
+        .as_campaigns(true)
+        .batch_id(visit.form.optional("batch_id"))
+        .before(visit.form.optional("before"))
+        .cursor(visit.form.optional("cursor"));
     let page = visit.list_replies(call.per_page(ROWS)).await?;
     let mut list = ListPage {
         visit,

@@ -11,7 +11,7 @@ use zajil_contract::route::Fields;
 use zajil_contract::words::RateUnit;
 
 use crate::failure::Outcome;
-use crate::form::{Form, from_form, latin_digits};
+use crate::form::{Form, latin_digits};
 use crate::view::OrEmpty;
 use crate::view::field::Field;
 use crate::visit::Visit;
@@ -77,13 +77,11 @@ pub(crate) fn entered_hours(form: &Form) -> Option<Fields<SendingHoursFields>> {
         Some(window)
     };
     let dates = form.list("except_dates").into_iter().map(latin_digits);
-    let hours = from_form!(
-        SendingHoursFields::fields(),
-        form,
-        [time_zone, fallback_time_zone]
-    )
-    .windows(Vec::from_iter((0..).map_while(window)))
-    .except_dates(Vec::from_iter(dates));
+    let hours = SendingHoursFields::fields()
+        .time_zone(form.optional("time_zone"))
+        .fallback_time_zone(form.optional("fallback_time_zone"))
+        .windows(Vec::from_iter((0..).map_while(window)))
+        .except_dates(Vec::from_iter(dates));
     Some(hours)
 }
 

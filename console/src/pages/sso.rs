@@ -6,7 +6,7 @@ use zajil_contract::sso::{FinishSso, SignInMethods, SsoCallback, StartSso};
 
 use super::session::{LASTING_SECONDS, login_page_after};
 use crate::failure::{Failure, Outcome};
-use crate::form::{Form, from_form};
+use crate::form::Form;
 use crate::visit::Visit;
 
 /// The cookie with the verifier of an attempt, and the page to which the sign-in leads.
@@ -47,8 +47,10 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
 pub(crate) async fn finish(visit: &Visit) -> Outcome {
     let (name, query) = (visit.host_cookie(COOKIE), &visit.form);
     let attempt = Form::parse(visit.cookie(&name).unwrap_or_default().as_bytes());
-    let callback = from_form!(SsoCallback::fields(), query, [state, code])
+    let callback = SsoCallback::fields()
         .verifier(attempt.optional("verifier"))
+        .state(query.optional("state"))
+        .code(query.optional("code"))
         .error(
             query
                 .optional("error_description")

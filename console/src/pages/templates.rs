@@ -18,7 +18,6 @@ use zajil_contract::words::{TemplateCategory, TemplateStatus};
 
 use super::numbers::NumberChoice;
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::view::OrEmpty;
 use crate::view::paging::Page;
 use crate::view::preview::Preview;
@@ -144,11 +143,10 @@ pub(super) fn query_for(template: &ListedChannelTemplate, number: &str) -> Strin
 }
 
 fn named(visit: &Visit) -> Fields<NamedChannelTemplate> {
-    from_form!(
-        NamedChannelTemplate::fields(),
-        visit.form,
-        [instance, name, language]
-    )
+    NamedChannelTemplate::fields()
+        .instance(visit.form.optional("instance"))
+        .name(visit.form.optional("name"))
+        .language(visit.form.optional("language"))
 }
 
 /// Makes a call, and leads back to the templates of the form's number.

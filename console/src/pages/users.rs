@@ -11,7 +11,6 @@ use zajil_contract::users::{
 use zajil_contract::words::CreationKind;
 
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::scope;
 use crate::view::paging::{Page, ROWS};
 use crate::visit::Visit;
@@ -84,7 +83,10 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let user = from_form!(NewUser::fields(), visit.form, [name, email, role])
+    let user = NewUser::fields()
+        .name(visit.form.optional("name"))
+        .email(visit.form.optional("email"))
+        .role(visit.form.optional("role"))
         .password(new_password(visit, visit.form.text("email"))?);
     visit.submit(CreateUser::call(user), "create", LIST).await
 }

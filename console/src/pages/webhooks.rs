@@ -11,7 +11,6 @@ use zajil_contract::webhooks::{
 use zajil_contract::words::{DisabledReason, EventType, StatusEvents, WebhookFormat};
 
 use crate::failure::Outcome;
-use crate::form::from_form;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
 use crate::view::notice::Notice;
@@ -49,13 +48,13 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let webhook = from_form!(
-        NewWebhook::fields(),
-        visit.form,
-        [format, url, statuses, verify_token]
-    )
-    .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
-    .all_changes(visit.form.has("all_changes"));
+    let webhook = NewWebhook::fields()
+        .format(visit.form.optional("format"))
+        .url(visit.form.optional("url"))
+        .statuses(visit.form.optional("statuses"))
+        .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
+        .all_changes(visit.form.has("all_changes"))
+        .verify_token(visit.form.optional("verify_token"));
     show_secret(visit, CreateWebhook::call(webhook), "create").await
 }
 
@@ -64,14 +63,13 @@ pub(crate) async fn rotate(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {
-    let change = from_form!(
-        WebhookChange::fields(),
-        visit.form,
-        [url, statuses, verify_token]
-    )
-    .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
-    .all_changes(visit.form.has("all_changes"))
-    .enabled(visit.form.has("enabled"));
+    let change = WebhookChange::fields()
+        .url(visit.form.optional("url"))
+        .statuses(visit.form.optional("statuses"))
+        .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
+        .all_changes(visit.form.has("all_changes"))
+        .verify_token(visit.form.optional("verify_token"))
+        .enabled(visit.form.has("enabled"));
     let call = UpdateWebhook::call(&visit.id, change);
     visit.submit(call, "change", &page(visit)).await
 }

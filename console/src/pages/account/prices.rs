@@ -10,7 +10,7 @@ use zajil_contract::accounts::{
 use zajil_contract::time::ApiDay;
 
 use crate::failure::Outcome;
-use crate::form::{from_form, latin_digits};
+use crate::form::latin_digits;
 use crate::view::OrEmpty;
 use crate::view::paging::{Page, ROWS};
 use crate::visit::Visit;
@@ -62,9 +62,11 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 /// A form without price and currency removes the price.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let form = &visit.form;
-    let price = from_form!(PriceChange::fields(), form, [country, currency])
+    let price = PriceChange::fields()
         .category(form.text("category"))
-        .price(form.optional("price").map(latin_digits));
+        .country(form.optional("country"))
+        .price(form.optional("price").map(latin_digits))
+        .currency(form.optional("currency"));
     let change = AccountSettingsChange::fields()
         .one_price(price)
         .prices_from(form.optional("prices_from"));

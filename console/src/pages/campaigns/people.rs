@@ -7,7 +7,6 @@ use zajil_contract::words::RowOutcome;
 use zajil_contract::words::Status;
 
 use crate::failure::Outcome;
-use crate::form::from_form;
 use crate::view::counts::{FIGURES, Quantity, filter_of};
 use crate::view::field::Field;
 use crate::view::paging::ROWS;
@@ -31,15 +30,16 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     let found = api.get(GetCampaign::call(&visit.id)).await?;
     let (campaign, is_simulated) = (found.batch, found.is_simulated);
     let (status, skipped) = filter_of(form.optional("status"));
-    let call = from_form!(
-        ListSentMessages::call(),
-        form,
-        [button, reason, code, instance, cursor]
-    )
-    .batch_id(campaign.batch.id)
-    .with_retries(true)
-    .status(status)
-    .skipped(skipped);
+    let call = ListSentMessages::call()
+        .batch_id(campaign.batch.id)
+        .with_retries(true)
+        .status(status)
+        .skipped(skipped)
+        .button(form.optional("button"))
+        .reason(form.optional("reason"))
+        .code(form.optional("code"))
+        .instance(form.optional("instance"))
+        .cursor(form.optional("cursor"));
     let page = api.get(call.per_page(ROWS)).await?;
     visit.render(&PeoplePage {
         visit,

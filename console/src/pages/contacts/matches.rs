@@ -11,7 +11,6 @@ use zajil_contract::lists::UncomparedCells;
 use zajil_contract::route::Call;
 
 use crate::failure::Failure;
-use crate::form::from_form;
 use crate::view::filter::Filter;
 use crate::view::paging::ROWS;
 use crate::visit::Visit;
@@ -55,7 +54,9 @@ impl Matches {
         if !filter.is_empty() || visit.form.has("search") {
             return Self::read_step(visit, filter, earlier).await;
         }
-        let call = from_form!(ListContacts::call(), visit.form, [group_id, cursor]);
+        let call = ListContacts::call()
+            .group_id(visit.form.optional("group_id"))
+            .cursor(visit.form.optional("cursor"));
         let page = visit.get(call.per_page(ROWS)).await?;
         Ok(Self {
             rows: page.data,
@@ -121,7 +122,9 @@ impl Matches {
 
 /// One step through the contacts that the search and the group of the list select.
 pub(super) fn scan(visit: &Visit) -> Call<ScanContacts> {
-    from_form!(ScanContacts::call(), visit.form, [search, group_id])
+    ScanContacts::call()
+        .search(visit.form.optional("search"))
+        .group_id(visit.form.optional("group_id"))
 }
 
 impl Tally {

@@ -11,7 +11,6 @@ use zajil_contract::contacts::{
 
 use super::{LIST, stops};
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::security::own_page;
 use crate::view::counts::Quantity;
 use crate::view::notice::Notice;
@@ -72,9 +71,11 @@ async fn change_matching(visit: &Visit, change: Change) -> Outcome {
         .map(str::to_owned);
     loop {
         // The field `all` has the number of matches that the page showed.
-        let body = from_form!(MatchingContacts::fields(), form, [search, date_order])
+        let body = MatchingContacts::fields()
+            .search(form.optional("search"))
             .group_id(form.number("group_id"))
             .only(form.all("only"))
+            .date_order(form.optional("date_order"))
             .all(true)
             .expected(form.number("all"))
             .cursor(&cursor);

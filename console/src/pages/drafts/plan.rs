@@ -19,7 +19,7 @@ use super::languages::{LANGUAGE_COLUMN, NO_COLUMN, own_names};
 use super::schedule::Schedule;
 use super::{Step, saved_text};
 use crate::failure::Failure;
-use crate::form::{Form, from_form};
+use crate::form::Form;
 use crate::pages::composer::{Composer, parameter};
 use crate::pages::contacts;
 use crate::view::filter::Filter;
@@ -221,24 +221,19 @@ impl Plan {
     pub(super) fn batch(&self) -> Fields<NewBatch> {
         let (form, composer) = (&self.visit.form, &self.composer);
         let file = composer.file.as_ref();
-        let batch = from_form!(
-            NewBatch::fields(),
-            form,
-            [
-                country,
-                list_language,
-                recipient_column,
-                date_order,
-                duplicates
-            ]
-        )
-        .name(super::name(&self.visit, &self.draft))
-        .account_rules(false)
-        .only(self.filter.only())
-        .skip_identical(form.has("duplicates"))
-        .exclude(&self.exclude)
-        .instances([vec![&*composer.numbers.chosen], form.list("instances")].concat())
-        .media(file.map(|file| MediaChoice::fields().media_id(file.id)));
+        let batch = NewBatch::fields()
+            .name(super::name(&self.visit, &self.draft))
+            .account_rules(false)
+            .country(form.optional("country"))
+            .list_language(form.optional("list_language"))
+            .recipient_column(form.optional("recipient_column"))
+            .only(self.filter.only())
+            .date_order(form.optional("date_order"))
+            .duplicates(form.optional("duplicates"))
+            .skip_identical(form.has("duplicates"))
+            .exclude(&self.exclude)
+            .instances([vec![&*composer.numbers.chosen], form.list("instances")].concat())
+            .media(file.map(|file| MediaChoice::fields().media_id(file.id)));
         let Some(template) = &composer.template else {
             return batch.content(form.optional("content"));
         };

@@ -14,7 +14,7 @@ use zajil_contract::route::{Call, Route};
 use super::discovery::{self, FOUND, IDS};
 use super::{CLOUD, LINKED_PHONE, SIMULATOR};
 use crate::failure::Outcome;
-use crate::form::{Form, from_form};
+use crate::form::Form;
 use crate::pages::rules::entered_rate;
 use crate::view::notice::Notice;
 use crate::visit::Visit;
@@ -71,7 +71,9 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     } else {
         form.filled(&SETTINGS)
     };
-    let number = from_form!(NewInstance::fields(), form, [instance_name, transport])
+    let number = NewInstance::fields()
+        .instance_name(form.optional("instance_name"))
+        .transport(form.optional("transport"))
         .transport_settings(settings)
         .secrets(form.filled(&SECRETS));
     let created = lead_to_checklist(visit, CreateInstance::call(number), "create").await;

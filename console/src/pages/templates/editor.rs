@@ -13,7 +13,6 @@ use super::button::{Button, ButtonKind};
 use super::fields::EditorFields;
 use super::stop_buttons::declared_scope;
 use crate::failure::{Failure, Outcome};
-use crate::form::from_form;
 use crate::pages::composer::{chosen_file, uploaded_file};
 use crate::view::preview::Preview;
 use crate::visit::Visit;
@@ -69,24 +68,24 @@ pub(crate) async fn submit(visit: &Visit) -> Outcome {
     }
     let components = fields.components(file.as_ref());
     let outcome = if form.has("exists") {
-        let edit = from_form!(
-            ChannelTemplateEdit::fields(),
-            form,
-            [instance, name, language, category]
-        )
-        .components(&components)
-        .stop_buttons(fields.stop_buttons())
-        .examples(&fields.examples);
+        let edit = ChannelTemplateEdit::fields()
+            .instance(form.optional("instance"))
+            .name(form.optional("name"))
+            .language(form.optional("language"))
+            .category(form.optional("category"))
+            .components(&components)
+            .stop_buttons(fields.stop_buttons())
+            .examples(&fields.examples);
         super::command(visit, EditChannelTemplate::call(edit), "submit").await
     } else {
-        let template = from_form!(
-            NewChannelTemplate::fields(),
-            form,
-            [instance, name, language, category]
-        )
-        .components(&components)
-        .stop_buttons(fields.stop_buttons())
-        .examples(&fields.examples);
+        let template = NewChannelTemplate::fields()
+            .instance(form.optional("instance"))
+            .name(form.optional("name"))
+            .language(form.optional("language"))
+            .category(form.optional("category"))
+            .components(&components)
+            .stop_buttons(fields.stop_buttons())
+            .examples(&fields.examples);
         super::command(visit, CreateChannelTemplate::call(template), "submit").await
     };
     outcome.map_err(|failure| fields.place_errors(&components, failure))

@@ -3,7 +3,8 @@
 //! An account's contacts have one [writer]: the owner of the account's shard. It stores a
 //! contact, its phone number, its memberships and the counts in one append to its log. Every node
 //! reads these [rows] from the store, so reading needs no owner. The rules are in
-//! [`zajil_model::contacts`].
+//! [`zajil_model::contacts`]. The rows of an import are read like those of a campaign, in
+//! `actors/batch/src/reading/contacts.rs`.
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use crate::contacts::ImportedContacts;
 use crate::json::JsonValue;
 use crate::validate::field;
 use crate::validate::typed::FromValue;
-use crate::validate::values::{Count, Text, choice};
+use crate::validate::values::{Text, Whole, choice};
 use crate::words;
 
 /// Maximum number of conditions in `only`. Each is compared with every row.
@@ -198,7 +198,7 @@ pub struct Imported {
 pub type ListName = Text<1, 255>;
 
 /// The number of a row, from 0.
-pub type RowNumber = Count;
+pub type RowNumber = Whole<u64, 0, { i64::MAX }>;
 
 /// The parameter `hidden_rows`: whether the hidden and filtered rows of a workbook are read.
 #[derive(Clone, Copy, Debug)]

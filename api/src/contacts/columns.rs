@@ -1,4 +1,4 @@
-//! The names that the columns of contacts have, and those that they cannot have.
+//! Lists the columns of contacts, and checks the columns that a request names.
 
 use zajil_actors::batch::reading::contacts::check_column_name;
 use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};

@@ -138,13 +138,8 @@ impl Content {
             Reading::Known(payload) => (payload, None),
             Reading::File(caption, file) => {
                 let paths = ["id", "link", "filename"].map(|name| format!("{kind}.{name}"));
-                (
-                    caption,
-                    Some(FileChoice {
-                        choice: *file,
-                        paths,
-                    }),
-                )
+                let choice = *file;
+                (caption, Some(FileChoice { choice, paths }))
             }
             Reading::Template(_) | Reading::Unknown(_) => {
                 return Err(problem::raw_type_unsupported().into());

@@ -23,16 +23,16 @@ pub struct ContactReader {
     /// Columns in which a cell has an error value.
     pub faulty: Vec<String>,
     /// Maximum length of a name, a label and the name of a group.
-    max_words: usize,
+    max_characters: usize,
 }
 
 impl ContactReader {
-    pub fn new(skip_columns: Vec<String>, order: Option<DateOrder>, max_words: usize) -> Self {
+    pub fn new(skip_columns: Vec<String>, order: Option<DateOrder>, max_characters: usize) -> Self {
         Self {
             layout: Layout::new(skip_columns),
             cells: CellReview::new(order),
             faulty: Vec::new(),
-            max_words,
+            max_characters,
         }
     }
 
@@ -119,7 +119,7 @@ impl ContactReader {
     }
 
     fn check_lengths(&self, field: &str, texts: &[String]) -> Result<(), RowErrors> {
-        let most = self.max_words;
+        let most = self.max_characters;
         if texts.iter().any(|text| text.chars().count() > most) {
             return Err(refusal(field, problem::more_characters_than(most)));
         }

@@ -67,8 +67,8 @@ pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
 )
 .named("group");
 
-/// End of the stored name of a cluster that has had whole groups from its start. So the one write
-/// of the name decides between whole groups and singles.
+/// End of the stored name of a cluster that has had whole groups from its start. It is part of the
+/// name, so that one write decides between whole groups and singles. Do not change the stored text.
 const GROUPS_ONLY: &str = " (version 0.6 or later)";
 
 /// Maximum number of members that are read: more than a cluster has.

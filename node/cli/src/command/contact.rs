@@ -279,7 +279,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                 unrecorded_noes.map(|all| all.saturating_sub(used.unwrap_or_default()))
             };
             // The two routes take the same parameters, but each has its own methods for them.
-            macro_rules! with_options {
+            macro_rules! import_call {
                 ($call:expr) => {
                     |filter: &FilterArgs, so_far: &Imported| {
                         $call
@@ -297,11 +297,11 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             }
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");
-                let call = with_options!(PreviewContactImport::call());
+                let call = import_call!(PreviewContactImport::call());
                 return list.import(&client, call, json).await;
             }
             let id = jiff::Timestamp::now().to_string();
-            let call = with_options!(ImportContacts::call().import_id(&id));
+            let call = import_call!(ImportContacts::call().import_id(&id));
             return list.import(&client, call, json).await;
         }
         ContactAction::Remove { contact } => {

@@ -87,7 +87,8 @@ fn failed_import_prints_one_line_and_writes_nothing() {
 
     let cut = try_import(&good[..good.len() - 7]);
     let mut bytes = good.clone();
-    bytes[good.len() / 2] ^= 1;
+    // The sizes of frames vary between runs, so only the last byte is certain not to be a length.
+    bytes[good.len() - 1] ^= 1;
     let flipped = try_import(&bytes);
     bytes.clone_from(&good);
     bytes[8] = 2;

@@ -3,6 +3,10 @@
 use serde::Serialize;
 use serde_json::Value;
 
+/// The goal of a time beside that of the previous version. Single rounds of one program differ by
+/// up to a quarter, so a smaller difference proves nothing.
+pub(crate) const NO_REGRESSION: Goal = Goal::AtMost(1.25);
+
 /// A value for comparison that was measured in the same run. The output calls it `limit`.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Baseline {

@@ -16,7 +16,7 @@ use crate::cloud_node::CloudNode;
 use crate::cluster::OWN_PROGRAM;
 use crate::graph::Graph;
 use crate::measure::{cpu_of, each, now};
-use crate::result::{BenchResult, Goal};
+use crate::result::{BenchResult, Goal, NO_REGRESSION};
 use crate::runs::{BenchOptions, print_result};
 
 /// With `typing`, saving the step reads only the first rows.
@@ -47,7 +47,7 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     print_result(&match previous {
         Some(previous) => first
             .with_baseline("previous version", previous.first_message_seconds)
-            .with_goal(Goal::AtMost(0.5)),
+            .with_goal(NO_REGRESSION),
         None => first,
     });
     Ok(())

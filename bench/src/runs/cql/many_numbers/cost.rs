@@ -17,7 +17,7 @@ use crate::cloud_node::CloudNode;
 use crate::cluster::OWN_PROGRAM;
 use crate::graph::{Graph, LEDGER};
 use crate::measure::{ContextSwitches, cpu_of, each, median, now};
-use crate::result::{BenchResult, Goal};
+use crate::result::{BenchResult, Goal, NO_REGRESSION};
 use crate::runs::campaign::{await_quiet, await_statuses, offer};
 use crate::runs::{BenchOptions, print_result};
 
@@ -100,7 +100,7 @@ async fn compare(run: &BenchOptions, load: Load) -> Result<()> {
     if let Some(previous) = previous {
         let baseline = median_of(previous, |round| round.database_cpu_us);
         database = database.with_baseline("previous version", baseline);
-        database = goal_with(database, &[(4, 0.8), (100, 0.8)]);
+        database = database.with_goal(NO_REGRESSION);
     }
     for result in [
         goal_with(

@@ -49,8 +49,14 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   await until("two opt-outs", async () => (await site.api("GET", "/suppressions")).total === 2);
   await user.page.reload();
   await user.inspect("sample");
-  await user.follow("css=#next-step a");
+  await user.sees(user.look.language === "ar" ? "تشكيلة الشتاء" : "winter collection", "main");
+  await user.follow("css=#next-step a[href$=opted_out]");
+  assert.equal(await user.page.locator("main tbody tr").count(), 2);
+  await user.page.goto(sample);
+  await user.follow("css=#next-step a[href$=replies]");
   await user.sees("Do you deliver on Fridays?", "main");
+  await user.open("/");
+  await user.page.locator("[action$=sample]").waitFor();
 });
 
 scenario("number is chosen from those that the token reaches", async (user, site) => {

@@ -19,6 +19,9 @@ use crate::visit::Visit;
 /// up to 1,000, and each campaign needs a request for its name.
 const SHOWN_SOURCES: usize = 20;
 
+/// Number of rows among which the preview looks for the user's language. Each needs a request.
+const PREVIEW_ROWS: usize = 5;
+
 pub(super) struct About {
     pub(super) version: String,
     pub(super) content: BatchContent,
@@ -130,7 +133,8 @@ async fn sources(
     Ok(all)
 }
 
-/// The message of one of its rows, or its text with the placeholders if it has no row.
+/// The message of one of its rows, if possible in the user's language, or its text with the
+/// placeholders if it has no row.
 async fn read_preview(
     visit: &Visit,
     campaign: &BatchDetail,
@@ -147,13 +151,27 @@ async fn read_preview(
     let call = ListMessages::call()
         .instance(number)
         .batch_id(campaign.batch.id);
-    let rows = api.find(call.per_page(1)).await?;
-    let Some(row) = rows.and_then(|mut page| page.data.pop()) else {
+    let count = if content.translations.is_empty() {
+        1
+    } else {
+        PREVIEW_ROWS
+    };
+    let rows = api.find(call.per_page(count)).await?;
+    let mut chosen = None;
+    for row in rows.map_or_default(|page| page.data) {
+        let message = api.get(GetMessage::call(row.id)).await?;
+        let language = message.payload["language"].as_str().unwrap_or_default();
+        if language.split('_').next() == Some(visit.language.code()) {
+            chosen = Some(message);
+            break;
+        }
+        chosen.get_or_insert(message);
+    }
+    let Some(message) = chosen else {
         return Ok(
             components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template)
         );
     };
-    let message = api.get(GetMessage::call(row.id)).await?;
     let mut translations = content.translations.iter();
     let translation = translations.find(|it| message.payload["language"] == it.language);
     let components = translation.map(|it| &it.components).or(components);

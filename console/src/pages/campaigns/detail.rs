@@ -140,7 +140,12 @@ impl CampaignPage<'_> {
             .about
             .as_ref()
             .and_then(|about| about.content.template.as_deref());
-        self.is_simulated && !self.is_draft() && template == Some(super::sample::TEMPLATE)
+        // A user can also send the sample's template to a list of their own.
+        let has_its_rows = self.campaign.rows_received == super::sample::ROWS as u64;
+        self.is_simulated
+            && !self.is_draft()
+            && has_its_rows
+            && template == Some(super::sample::TEMPLATE)
     }
 
     fn cancel_label(&self) -> &'static str {

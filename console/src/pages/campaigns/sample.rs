@@ -13,7 +13,7 @@ use crate::pages::numbers::{SIMULATOR, transport_of};
 use crate::visit::Visit;
 
 /// At the rate of a new simulated number, enough to watch the bar fill.
-const ROWS: usize = 100;
+pub(super) const ROWS: usize = 100;
 
 /// The simulator lets the invented people answer the template with this name.
 pub(super) const TEMPLATE: &str = "sample_offer";

@@ -51,7 +51,7 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   await user.inspect("sample");
   await user.sees(user.look.language === "ar" ? "تشكيلة الشتاء" : "winter collection", "main");
   await user.follow("css=#next-step a[href$=opted_out]");
-  assert.equal(await user.page.locator("main tbody tr").count(), 2);
+  assert.equal(await user.page.locator("main tr:has(td)").count(), 2);
   await user.page.goto(sample);
   await user.follow("css=#next-step a[href$=replies]");
   await user.sees("Do you deliver on Fridays?", "main");

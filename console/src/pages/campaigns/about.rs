@@ -19,8 +19,8 @@ use crate::visit::Visit;
 /// up to 1,000, and each campaign needs a request for its name.
 const SHOWN_SOURCES: usize = 20;
 
-/// Number of rows among which the preview looks for the user's language. Each needs a request.
-const PREVIEW_ROWS: usize = 5;
+/// Number of rows among which the preview looks for the user's language: the largest page.
+const PREVIEW_ROWS: usize = 100;
 
 pub(super) struct About {
     pub(super) version: String,
@@ -157,8 +157,10 @@ async fn read_preview(
         PREVIEW_ROWS
     };
     let rows = api.find(call.per_page(count)).await?;
+    let mut rows = rows.map_or_default(|page| page.data).into_iter();
     let mut chosen = None;
-    for row in rows.map_or_default(|page| page.data) {
+    // Rows are listed in groups of one language, and only a further request tells a row's language.
+    for row in [rows.next(), rows.next_back()].into_iter().flatten() {
         let message = api.get(GetMessage::call(row.id)).await?;
         let language = message.payload["language"].as_str().unwrap_or_default();
         if language.split('_').next() == Some(visit.language.code()) {

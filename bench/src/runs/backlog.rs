@@ -37,6 +37,7 @@ fn rate(report: &NodeReport, messages: usize) -> f64 {
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let (few, many) = run.count((10_000, 10_000_000), (2_000, 200_000));
+    let many = run.rows.map_or(many, |rows| rows as usize);
     let some = run.count(500_000, 20_000);
     let folder = run.folder()?;
     let plan = NodePlan {
@@ -52,16 +53,19 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     node.send(NodeCommand::Pause(true)).await?;
     node.send(NodeCommand::Fill(INSTANCES, few)).await?;
     let shallow = measure(&mut node, some).await?;
-    node.send(NodeCommand::Fill(INSTANCES, many / 2)).await?;
-    let at_half = node.send(NodeCommand::Memory(SETTLE)).await?.memory;
-    let filling = node.send(NodeCommand::Fill(INSTANCES, many / 2)).await?;
+    let (quarter, mut on_the_way) = (NodeCommand::Fill(INSTANCES, many / 4), Vec::new());
+    for _ in 0..3 {
+        node.send(quarter).await?;
+        on_the_way.push(node.send(NodeCommand::Memory(SETTLE)).await?.memory);
+    }
+    let filling = node.send(quarter).await?;
     let deep = measure(&mut node, some).await?;
     node.stop().await?;
     let details = json!({
         "instances": INSTANCES, "pending": deep.pending, "pending_before": shallow.pending,
-        "memory": deep.memory, "memory_before": shallow.memory, "memory_at_half": at_half,
-        "fill_per_second": rate(&filling, many / 2).round(),
-        "fill_cpu_us_per_message": filling.cpu_seconds * 1e6 / (many / 2) as f64,
+        "memory": deep.memory, "memory_before": shallow.memory, "memory_on_the_way": on_the_way,
+        "fill_per_second": rate(&filling, many / 4).round(),
+        "fill_cpu_us_per_message": filling.cpu_seconds * 1e6 / (many / 4) as f64,
     });
     let added = deep.memory.saturating_sub(shallow.memory) as f64;
     print_result(

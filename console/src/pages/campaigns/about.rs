@@ -19,7 +19,7 @@ use crate::visit::Visit;
 /// up to 1,000, and each campaign needs a request for its name.
 const SHOWN_SOURCES: usize = 20;
 
-/// Number of rows among which the preview looks for the user's language: the largest page.
+/// Number of rows among which the preview looks for the user's language. One request reads them.
 const PREVIEW_ROWS: usize = 100;
 
 pub(super) struct About {

@@ -20,8 +20,9 @@ const WARM: usize = 100;
 /// Seconds until the memory of a node is stable.
 const SETTLE: f64 = 5.0;
 
-/// Maximum memory that the backlog may add: 64 MiB.
-const MAX_ADDED: f64 = (64 << 20) as f64;
+/// Maximum memory that a backlog of any size may add. The store's memtables and its cache take up to
+/// 160 MiB, depending on the moment, and the allocator keeps up to 80 MiB of freed memory.
+const MAX_ADDED: f64 = (256 << 20) as f64;
 
 /// Results for one size of the backlog. Rates are in messages per second.
 struct Depth {

@@ -83,8 +83,11 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let few = browser.measure(&pages).await?;
     send(&node, instances, each - each / 10).await?;
     let many = browser.measure(&pages).await?;
-    for (page, (millis, bytes)) in pages.iter().zip(&many) {
-        let details = json!({ "page": page, "instances": instances, "messages": instances * each });
+    for ((page, (millis, bytes)), (millis_with_few, _)) in pages.iter().zip(&many).zip(&few) {
+        let details = json!({
+            "page": page, "instances": instances, "messages": instances * each,
+            "p95_ms_with_a_tenth": millis_with_few,
+        });
         print_result(
             &BenchResult::new(BENCH, "page_p95", *millis, "ms", details.clone())
                 .with_goal(Goal::AtMost(200.0)),

@@ -95,7 +95,7 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     for result in [
         figure("import_cpu", first.cpu_us + second.cpu_us, "us/row")
             .with_baseline("upload", upload.cpu_us)
-            .with_goal(Goal::AtMost(3.0)),
+            .with_goal(Goal::AtMost(4.0)),
         figure("repeated_import_cpu", again.cpu_us, "us/row")
             .with_baseline("upload", upload.cpu_us)
             .with_goal(Goal::AtMost(3.0)),

@@ -74,8 +74,11 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
             .with_baseline(tenth, calls(few.full))
             .with_goal(Goal::AtMost(1.05)),
         figure("keeping_cpu", year.keeping_cpu_us, "us/message")
-            .with_baseline("the message itself", year.message_cpu_us)
-            .with_goal(Goal::AtMost(0.02)),
+            .with_baseline("the message itself", year.message_cpu_us),
+        // The totals are kept for each number and day, so more messages must not cost more.
+        figure("keeping_cpu_of_tenth", year.keeping_cpu_s, "s")
+            .with_baseline(tenth, few.year.keeping_cpu_s)
+            .with_goal(Goal::AtMost(1.3)),
         figure("keeping_calls", calls_to_keep, "1/message"),
         figure(
             "keeping_calls_of_tenth",

@@ -48,6 +48,8 @@ pub(super) struct YearCost {
     pub(super) message_cpu_us: f64,
     /// For each message whose totals were copied.
     pub(super) keeping_cpu_us: f64,
+    /// The same for the whole year.
+    pub(super) keeping_cpu_s: f64,
     pub(super) calls_to_keep: u32,
     deleted_weeks: u32,
 }
@@ -106,6 +108,7 @@ impl Year {
             messages: sent,
             message_cpu_us: each(measurement.cpu()?.saturating_sub(keeping), sent),
             keeping_cpu_us: each(keeping, sent.saturating_sub(stored)),
+            keeping_cpu_s: keeping.as_secs_f64(),
             calls_to_keep,
             deleted_weeks,
         })

@@ -24,6 +24,15 @@ use crate::runs::{BenchOptions, print_result};
 /// Time before each round in which the cost of an idle single node is measured.
 const REST: Duration = Duration::from_secs(5);
 
+/// CPU time of the nodes, compared with the embedded store. In a cluster, a message changes its
+/// thread three to four times as often, and no other cost stands out in a profile.
+const MAX_CPU_RATIO: f64 = 3.0;
+
+/// Partitions for a message of one ordinary number: the two links of a new recipient, and at most
+/// one each for the index of people and for the log, which so few messages hardly share. The rest is
+/// for the flushes.
+const MAX_PARTITIONS: f64 = 4.2;
+
 /// What a message has cost a single node in one round.
 #[derive(Serialize)]
 struct Embedded {
@@ -105,7 +114,7 @@ async fn compare(run: &BenchOptions, load: Load) -> Result<()> {
     for result in [
         goal_with(
             beside_embedded(nodes, |round| round.cpu_us),
-            &[(4, 2.0), (100, 2.3)],
+            &[(4, MAX_CPU_RATIO), (100, MAX_CPU_RATIO)],
         ),
         beside_embedded(switches, |round| round.switches.values().sum()),
         database,
@@ -115,7 +124,7 @@ async fn compare(run: &BenchOptions, load: Load) -> Result<()> {
         ),
         goal_with(
             figure("partitions", |round| round.partitions, "1/message"),
-            &[(1, 3.2)],
+            &[(1, MAX_PARTITIONS)],
         ),
     ] {
         print_result(&result);

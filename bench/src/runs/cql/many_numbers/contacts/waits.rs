@@ -82,7 +82,8 @@ pub(super) async fn measure(run: &BenchOptions, shop: &Shop<'_>, rows: Range<u32
     let [usual_code, _, usual_change] = at_rest;
 
     let details = json!({ "at_rest": usual_code, "importing": code, "other_log": other_code });
-    let added = code.p99_ms - usual_code.p99_ms;
+    // An import keeps a small machine busy, which delays the codes of every log.
+    let added = code.p99_ms - other_code.p99_ms;
     let result = BenchResult::new(BENCH, "added_wait_of_code", added, "ms", details);
     print_result(&result.with_goal(Goal::AtMost(100.0)));
     let details = json!({ "at_rest": usual_change, "importing": change });

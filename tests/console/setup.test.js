@@ -50,13 +50,14 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   await user.page.reload();
   await user.inspect("sample");
   await user.sees(user.look.language === "ar" ? "تشكيلة الشتاء" : "winter collection", "main");
-  await user.follow("css=#next-step a[href$=opted_out]");
-  assert.equal(await user.page.locator("main tr:has(td)").count(), 2);
-  await user.page.goto(sample);
   await user.follow("css=#next-step a[href$=replies]");
   await user.sees("Do you deliver on Fridays?", "main");
   await user.open("/");
-  await user.page.locator("[action$=sample]").waitFor();
+  await user.follow("Create sample campaign");
+  await user.follow("css=[action$=start] button");
+  assert.notEqual(user.page.url(), sample);
+  await user.follow("css=#next-step a[href$=opt-outs]");
+  assert.equal(await user.page.locator("main tr:has(td)").count(), 2);
 });
 
 scenario("number is chosen from those that the token reaches", async (user, site) => {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use zajil_tests::scenario::Scenario;
 
 use super::browser::{Browser, api};
-use super::drafts::{prepare, start};
+use super::drafts::{batch, prepare, start, target};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeated_forms_send_once() -> Result<()> {
@@ -24,6 +24,34 @@ async fn repeated_forms_send_once() -> Result<()> {
 
     let stats = api(&scenario, "GET", "/stats", json!({})).await;
     assert_eq!([&stats["total"], &stats["draft"]], [101, 100]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn next_step_of_the_sample_is_not_offered_for_other_people() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let sample = user.post("/console/campaigns/sample", "key=1&instance=number-0");
+    let sample = batch(&scenario, &target(sample.await)).await;
+    let contact = json!({ "phone_number": "+966501110001" });
+    api(&scenario, "POST", "/contacts", contact).await;
+    let own = json!({
+        "name": "Autumn", "instance": "number-0", "audience": { "all_contacts": true },
+        "channel_template": {
+            "name": "sample_offer", "language": "en_US", "use_samples": true,
+            "parameters": { "1": "Sara", "2": "20%" },
+        },
+    });
+    let own = api(&scenario, "POST", "/batches", own).await;
+
+    for (id, is_offered) in [(&sample["id"], true), (&own["id"], false)] {
+        let start = format!("/batches/{id}/start");
+        api(&scenario, "POST", &start, json!({})).await;
+        let page = user.get(&format!("/console/campaigns/{id}")).await;
+
+        let page = page.expect_status(200).text();
+        assert_eq!(page.contains("id=\"next-step\""), is_offered, "{page}");
+    }
     Ok(())
 }
 

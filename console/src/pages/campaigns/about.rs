@@ -19,7 +19,8 @@ use crate::visit::Visit;
 /// up to 1,000, and each campaign needs a request for its name.
 const SHOWN_SOURCES: usize = 20;
 
-/// Number of rows among which the preview looks for the user's language. One request reads them.
+/// Number of rows of which the preview tries the first and the last for the user's language. One
+/// request reads them.
 const PREVIEW_ROWS: usize = 100;
 
 pub(super) struct About {
@@ -151,19 +152,18 @@ async fn read_preview(
     let call = ListMessages::call()
         .instance(number)
         .batch_id(campaign.batch.id);
-    let count = if content.translations.is_empty() {
-        1
-    } else {
-        PREVIEW_ROWS
-    };
+    let is_users = |language: &str| language.split('_').next() == Some(visit.language.code());
+    let has_choice = !content.translations.is_empty()
+        && (content.language.as_deref().is_some_and(is_users)
+            || content.translations.iter().any(|it| is_users(&it.language)));
+    let count = if has_choice { PREVIEW_ROWS } else { 1 };
     let rows = api.find(call.per_page(count)).await?;
     let mut rows = rows.map_or_default(|page| page.data).into_iter();
     let mut chosen = None;
     // Rows are listed in groups of one language, and only a further request tells a row's language.
     for row in [rows.next(), rows.next_back()].into_iter().flatten() {
         let message = api.get(GetMessage::call(row.id)).await?;
-        let language = message.payload["language"].as_str().unwrap_or_default();
-        if language.split('_').next() == Some(visit.language.code()) {
+        if message.payload["language"].as_str().is_some_and(is_users) {
             chosen = Some(message);
             break;
         }

@@ -155,6 +155,7 @@ impl ImportFile {
             text += &output::table(&of_contacts.overruling_columns, OVERRULING_COLUMNS);
         }
         if refused > 0 {
+            text += "\n";
             text += &output::table(&total.first_refusals, REFUSAL_COLUMNS);
         }
         // Unlike a response, the result has `missing` even if it is empty.

@@ -1,5 +1,6 @@
 //! Benchmark `console`: time and size of pages in a large account, and what open tabs cost.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -80,9 +81,9 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
         "/settings/prices",
     ];
 
-    let few = browser.measure(&pages).await?;
+    let (few, threads_with_few) = browser.measure(&pages).await?;
     send(&node, instances, each - each / 10).await?;
-    let many = browser.measure(&pages).await?;
+    let (many, threads) = browser.measure(&pages).await?;
     for ((page, (millis, bytes)), (millis_with_few, _)) in pages.iter().zip(&many).zip(&few) {
         let details = json!({
             "page": page, "instances": instances, "messages": instances * each,
@@ -98,8 +99,9 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
         );
     }
     let [few, many] = [few, many].map(|pages| pages.iter().map(|page| page.0).sum());
+    let details = json!({ "cpu_us_by_thread": threads, "with_a_tenth": threads_with_few });
     print_result(
-        &BenchResult::new(BENCH, "all_pages", many, "ms", json!({}))
+        &BenchResult::new(BENCH, "all_pages", many, "ms", details)
             .with_baseline("with a tenth of the messages", few)
             .with_goal(Goal::AtMost(1.3)),
     );
@@ -193,9 +195,10 @@ impl Browser {
         Ok(target.context("no draft")?.0.replace("/console", ""))
     }
 
-    /// Returns the 95th percentile in milliseconds and the bytes of each page.
-    async fn measure(&self, pages: &[&str]) -> Result<Vec<(f64, f64)>> {
-        let mut figures = Vec::new();
+    /// Returns the 95th percentile in milliseconds and the bytes of each page, and the CPU time of
+    /// each thread for one visit to all pages.
+    async fn measure(&self, pages: &[&str]) -> Result<(Vec<(f64, f64)>, BTreeMap<String, f64>)> {
+        let (mut figures, measurement) = (Vec::new(), Measurement::begin()?);
         for page in pages {
             let (mut times, mut bytes) = (measure::micros(), 0);
             for _ in 0..REQUESTS {
@@ -209,7 +212,7 @@ impl Browser {
             }
             figures.push((times.value_at_quantile(0.95) as f64 / 1e3, bytes as f64));
         }
-        Ok(figures)
+        Ok((figures, measurement.by_thread(REQUESTS as u64)))
     }
 
     async fn poll(&self, page: &str, delay: Duration) -> Result<()> {

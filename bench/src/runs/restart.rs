@@ -1,7 +1,10 @@
 //! Benchmark `restart`: kills a node with queued messages and starts it again. Measures the time
 //! until it accepts messages, and until it sends.
 
+use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -30,6 +33,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(2);
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let (small, large) = run.count((1_000_000, 10_000_000), (50_000, 200_000));
+    let large = run.rows.map_or(large, |rows| rows as usize);
     once(
         &run,
         small,
@@ -47,8 +51,10 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
 async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -> Result<()> {
     let folder = run.folder()?;
     let (address, key, pending) = prepare(&folder, messages).await?;
+    let dir = folder.path().join("data");
+    let journal_bytes = journal_bytes(&dir)?;
     let plan = NodePlan {
-        dir: folder.path().join("data"),
+        dir,
         listen: Some((address, key.clone())),
     };
     let began = now();
@@ -66,7 +72,10 @@ async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -
     let (accepting, sending) = tokio::join!(accepting, sending);
     let (accepting, (first, all)) = (accepting?, sending?);
     node.stop().await?;
-    let details = json!({ "pending": pending, "instances": INSTANCES, "per_second": RATE });
+    let details = json!({
+        "pending": pending, "instances": INSTANCES, "per_second": RATE,
+        "journal_bytes": journal_bytes,
+    });
     let seconds = [(accepting, Some(1.0)), (first, Some(2.0)), (all, None)];
     for (figure, (took, most)) in figures.into_iter().zip(seconds) {
         let result = BenchResult::new(BENCH, figure, took.as_secs_f64(), "s", details.clone());
@@ -96,6 +105,18 @@ async fn prepare(folder: &TempDir, messages: usize) -> Result<(SocketAddr, Strin
         .await?
         .local_addr()?;
     Ok((free, key, pending))
+}
+
+/// Returns how much fjall's journals contain. They are sparse files, so their length does not tell.
+fn journal_bytes(data: &Path) -> Result<u64> {
+    let mut bytes = 0;
+    for file in fs::read_dir(data.join("projection"))? {
+        let file = file?;
+        if file.path().extension().is_some_and(|it| it == "jnl") {
+            bytes += file.metadata()?.blocks() * 512;
+        }
+    }
+    Ok(bytes)
 }
 
 /// Repeats a request until it is accepted.

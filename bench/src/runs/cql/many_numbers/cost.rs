@@ -24,13 +24,13 @@ use crate::runs::{BenchOptions, print_result};
 /// Time before each round in which the cost of an idle single node is measured.
 const REST: Duration = Duration::from_secs(5);
 
-/// CPU time of the nodes, compared with the embedded store. In a cluster, a message changes its
-/// thread three to four times as often, and no other cost stands out in a profile.
+/// CPU time of the nodes, compared with the embedded store. In a cluster, a message causes three
+/// to four times as many context switches, and no other cost stands out in a profile.
 const MAX_CPU_RATIO: f64 = 3.0;
 
 /// Partitions for a message of one ordinary number: the two links of a new recipient, and at most
-/// one each for the index of people and for the log, which so few messages hardly share. The rest is
-/// for the flushes.
+/// one each for the index of people and for the log, because at 80 messages a second, few of them
+/// share a write. The rest is for the flushes.
 const MAX_PARTITIONS: f64 = 4.2;
 
 /// What a message has cost a single node in one round.

@@ -5,10 +5,10 @@ use zajil_client::Client;
 use zajil_contract::batches::{BatchContent, BatchDetail, Exclusion, GetBatch, GetBatchContent};
 use zajil_contract::causes::Cause;
 use zajil_contract::contacts::{ContactGroup, ListContactGroups};
-use zajil_contract::messages::{GetMessage, ListMessages};
+use zajil_contract::messages::{GetMessage, ListMessages, MessageDetail};
 use zajil_contract::words::BatchState;
 
-use super::is_copying;
+use super::{is_copying, sample};
 use crate::failure::Failure;
 use crate::pages::contacts::group_name;
 use crate::view::OrEmpty;
@@ -27,6 +27,8 @@ pub(super) struct About {
     pub(super) version: String,
     pub(super) content: BatchContent,
     pub(super) preview: Preview,
+    /// Whether it sends the sample's template to the sample's people.
+    pub(super) is_sample: bool,
     pub(super) audience: Vec<Source>,
     pub(super) excluded: Vec<Source>,
     /// What to know before the start of the campaign, or of its retry.
@@ -82,9 +84,11 @@ impl About {
             Some(excluded) => sources(visit, excluded, &groups).await?,
             None => Vec::new(),
         };
+        let example = read_example(visit, campaign, &content).await?;
         Ok(Self {
             version: Self::version(current),
-            preview: read_preview(visit, campaign, &content).await?,
+            preview: preview(example.as_ref(), &content),
+            is_sample: example.is_some_and(|it| sample::includes(&content, &it.recipient_number)),
             content,
             audience,
             excluded,
@@ -134,14 +138,13 @@ async fn sources(
     Ok(all)
 }
 
-/// The message of one of its rows, if possible in the user's language, or its text with the
-/// placeholders if it has no row.
-async fn read_preview(
+/// Returns the message of one of its rows, if possible in the user's language.
+async fn read_example(
     visit: &Visit,
     campaign: &BatchDetail,
     content: &BatchContent,
-) -> Result<Preview, Failure> {
-    let (api, components) = (visit.api(), content.components.as_ref());
+) -> Result<Option<MessageDetail>, Failure> {
+    let api = visit.api();
     // After a retry through another number, the figures may name only that one.
     let own = &campaign.batch.instances;
     let mut used = campaign.per_instance.iter().map(|part| part.instance.id);
@@ -164,19 +167,22 @@ async fn read_preview(
     for row in [rows.next(), rows.next_back()].into_iter().flatten() {
         let message = api.get(GetMessage::call(row.id)).await?;
         if message.payload["language"].as_str().is_some_and(is_users) {
-            chosen = Some(message);
-            break;
+            return Ok(Some(message));
         }
         chosen.get_or_insert(message);
     }
-    let Some(message) = chosen else {
-        return Ok(
-            components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template)
-        );
+    Ok(chosen)
+}
+
+/// Without a message, the preview shows the campaign's text with its placeholders.
+fn preview(message: Option<&MessageDetail>, content: &BatchContent) -> Preview {
+    let components = content.components.as_ref();
+    let Some(message) = message else {
+        return components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template);
     };
     let mut translations = content.translations.iter();
     let translation = translations.find(|it| message.payload["language"] == it.language);
     let components = translation.map(|it| &it.components).or(components);
     let kind = message.message_type.as_str();
-    Ok(Preview::of_message(kind, &message.payload, components).with_file_of(&message))
+    Preview::of_message(kind, &message.payload, components).with_file_of(message)
 }

@@ -17,6 +17,7 @@ use super::{
     people_to_start, shown_cost, shown_state, shown_time, starts_after_copy,
 };
 use crate::failure::{Failure, Outcome};
+use crate::pages::numbers::NumberChoice;
 use crate::pages::rules::Rules;
 use crate::view::OrEmpty;
 use crate::view::counts::{Quantity, Sums};
@@ -40,6 +41,8 @@ struct CampaignPage<'a> {
     is_merged: bool,
     first_id: u64,
     is_simulated: bool,
+    /// Whether it is a started sample, in an account that has no real number yet.
+    offers_next_step: bool,
     /// `None` in a poll of a page that has the current version, which then stays as it is.
     about: Option<About>,
 }
@@ -90,8 +93,12 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     }
     let offers_retry = super::retry::is_possible(&found.batch)
         || !Box::pin(retries_to_repeat(visit, &found)).await?.is_empty();
+    let offers_next_step = about.as_ref().is_some_and(|about| about.is_sample)
+        && batch.started_at.is_some()
+        && !Box::pin(NumberChoice::read(visit)).await?.has_real();
     visit.render(&CampaignPage {
         visit,
+        offers_next_step,
         offers_retry,
         campaign: found.batch,
         current,
@@ -133,19 +140,6 @@ impl CampaignPage<'_> {
 
     fn is_draft(&self) -> bool {
         self.current.batch.state == BatchState::Draft
-    }
-
-    fn is_started_sample(&self) -> bool {
-        let template = self
-            .about
-            .as_ref()
-            .and_then(|about| about.content.template.as_deref());
-        // A user can also send the sample's template to a list of their own.
-        let has_its_rows = self.campaign.rows_received == super::sample::ROWS as u64;
-        self.is_simulated
-            && !self.is_draft()
-            && has_its_rows
-            && template == Some(super::sample::TEMPLATE)
     }
 
     fn cancel_label(&self) -> &'static str {

@@ -2,7 +2,9 @@
 
 use serde_json::json;
 use zajil_client::Client;
-use zajil_contract::batches::{CreateBatch, GetBatch, NewBatch, SealBatch, UploadRecipients};
+use zajil_contract::batches::{
+    BatchContent, CreateBatch, GetBatch, NewBatch, SealBatch, UploadRecipients,
+};
 use zajil_contract::channel_templates::{
     BatchTemplate, CreateChannelTemplate, NewChannelTemplate, SyncChannelTemplates, SyncTemplates,
 };
@@ -13,10 +15,13 @@ use crate::pages::numbers::{SIMULATOR, transport_of};
 use crate::visit::Visit;
 
 /// At the rate of a new simulated number, enough to watch the bar fill.
-pub(super) const ROWS: usize = 100;
+const ROWS: usize = 100;
+
+/// Two more digits make a phone number that is reserved for fiction.
+const PHONE_PREFIX: &str = "+120255501";
 
 /// The simulator lets the invented people answer the template with this name.
-pub(super) const TEMPLATE: &str = "sample_offer";
+const TEMPLATE: &str = "sample_offer";
 
 /// The language, the text and the buttons of each translation.
 const TRANSLATIONS: [(&str, &str, [&str; 2]); 2] = [
@@ -55,8 +60,8 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
         .instance(number)
         .channel_template(template)
         .account_rules(false);
-    // These numbers are reserved for fiction.
-    let rows = (0..ROWS).map(|row| format!("+120255501{row:02},{}\n", PEOPLE[row % PEOPLE.len()]));
+    let rows =
+        (0..ROWS).map(|row| format!("{PHONE_PREFIX}{row:02},{}\n", PEOPLE[row % PEOPLE.len()]));
     let list = format!("phone,name,language\n{}", String::from_iter(rows));
     let id = api.get(CreateBatch::call(batch)).await?.batch.id;
     // A repeated request gets the first response again, in which the batch is still open.
@@ -66,6 +71,12 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
         api.call(SealBatch::call(id)).await?;
     }
     visit.redirect(&format!("/console/campaigns/{id}"))
+}
+
+/// Whether a message of a campaign is one of the sample. A user can also send the sample's template
+/// to a list of their own.
+pub(super) fn includes(content: &BatchContent, recipient: &str) -> bool {
+    content.template.as_deref() == Some(TEMPLATE) && recipient.starts_with(PHONE_PREFIX)
 }
 
 /// Creates the translations that the number lacks. A simulated number approves them at once.

@@ -28,11 +28,14 @@ async fn repeated_forms_send_once() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn next_step_of_the_sample_is_not_offered_for_other_people() -> Result<()> {
+async fn only_a_started_sample_offers_the_next_step() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
-    let sample = user.post("/console/campaigns/sample", "key=1&instance=number-0");
-    let sample = batch(&scenario, &target(sample.await)).await;
+    let sample = async |key: u8| {
+        let form = format!("key={key}&instance=number-0");
+        let page = target(user.post("/console/campaigns/sample", &form).await);
+        batch(&scenario, &page).await
+    };
     let contact = json!({ "phone_number": "+966501110001" });
     api(&scenario, "POST", "/contacts", contact).await;
     let own = json!({
@@ -42,11 +45,19 @@ async fn next_step_of_the_sample_is_not_offered_for_other_people() -> Result<()>
             "parameters": { "1": "Sara", "2": "20%" },
         },
     });
-    let own = api(&scenario, "POST", "/batches", own).await;
 
-    for (id, is_offered) in [(&sample["id"], true), (&own["id"], false)] {
-        let start = format!("/batches/{id}/start");
-        api(&scenario, "POST", &start, json!({})).await;
+    for (campaign, command, is_offered) in [
+        (sample(1).await, "start", true),
+        (sample(2).await, "cancel", false),
+        (
+            api(&scenario, "POST", "/batches", own).await,
+            "start",
+            false,
+        ),
+    ] {
+        let id = &campaign["id"];
+        let route = format!("/batches/{id}/{command}");
+        api(&scenario, "POST", &route, json!({})).await;
         let page = user.get(&format!("/console/campaigns/{id}")).await;
 
         let page = page.expect_status(200).text();

@@ -172,6 +172,21 @@ fn import_of_opt_outs_fails_if_every_row_is_left_out() {
 }
 
 #[test]
+fn import_explains_its_first_refused_rows_with_the_options_of_the_command() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let rows = String::from_iter((0..101).map(|row| format!("050111{row:04}\n")));
+
+    let list = format!("phone\n{rows}");
+    let output = run_with(folder.path(), &["contact", "import", "-"], list);
+
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(table.matches("set --country").count(), 100, "{table}");
+    assert!(!table.contains("recipient The"), "{table}");
+    assert!(stderr(&output).contains("only the first 100 refused rows"));
+}
+
+#[test]
 fn warnings_are_about_the_whole_list_and_not_about_its_pieces() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());

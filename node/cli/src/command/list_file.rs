@@ -12,6 +12,7 @@ use std::thread::{self, JoinHandle};
 use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 use tokio::sync::mpsc;
+use zajil_contract::lists::RefusedRowBody;
 use zajil_lists::limits::{MAX_ROW_BYTES, MAX_WORKBOOK_BYTES};
 use zajil_lists::{
     Language, ListError, ListOptions, Row, RowError, Summary, is_workbook, read_list,
@@ -19,6 +20,7 @@ use zajil_lists::{
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
+use crate::client::with_options;
 use crate::input::{name, open};
 use crate::output;
 
@@ -159,6 +161,12 @@ impl RecipientFile {
         }
         Ok(None)
     }
+}
+
+/// Says why a row is refused. The advice names the options of the command.
+pub(super) fn explain(row: &RefusedRowBody) -> String {
+    let sentences = row.errors.values().flatten().map(output::shown);
+    with_options(&Vec::from_iter(sentences).join(" "))
 }
 
 /// Adds the names in the response to a block to those of earlier blocks.

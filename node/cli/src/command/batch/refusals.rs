@@ -6,7 +6,7 @@ use zajil_contract::batches::BatchDetail;
 use zajil_contract::causes::Cause;
 use zajil_contract::lists::{EqualRefusals, RefusedRowBody};
 
-use crate::client::with_options;
+use crate::command::list_file::explain;
 use crate::output::shown;
 
 /// Number of rows that are named for each cause: enough to see what is wrong with a file.
@@ -99,8 +99,7 @@ impl Group {
     }
 
     fn text(&self) -> String {
-        let errors = Vec::from_iter(self.first.errors.values().flatten().map(shown)).join(" ");
-        let (errors, examples) = (with_options(&errors), self.examples.join(", "));
+        let (errors, examples) = (explain(&self.first), self.examples.join(", "));
         match self.rows {
             0 | 1 => format!("  {errors}\n    {examples}\n"),
             rows => format!("  {errors}\n    {rows} rows, such as {examples}\n"),

@@ -13,7 +13,7 @@ use zajil_lists::{ListOptions, left_out_warning};
 
 use super::upload::upload_block;
 use super::warnings::BlockWarnings;
-use super::{HiddenRows, RecipientFile, add_names};
+use super::{HiddenRows, RecipientFile, add_names, explain};
 use crate::client::NodeClient;
 use crate::command::filter::FilterArgs;
 use crate::exit::Failure;
@@ -55,7 +55,7 @@ const OVERRULING_COLUMNS: &[Column<OverrulingColumn>] = columns! { |own|
 
 const REFUSAL_COLUMNS: &[Column<RefusedRowBody>] = columns! { |row|
     "line" => row.line,
-    "error" => row.errors,
+    "error" => explain(row),
 };
 
 /// Number of refused rows that are shown.
@@ -157,6 +157,11 @@ impl ImportFile {
         if refused > 0 {
             text += "\n";
             text += &output::table(&total.first_refusals, REFUSAL_COLUMNS);
+        }
+        if refused > SHOWN_REFUSALS as u64 {
+            output::warning(&format!(
+                "only the first {SHOWN_REFUSALS} refused rows are shown"
+            ));
         }
         // Unlike a response, the result has `missing` even if it is empty.
         let result = output::merged(json!({ "missing": [] }), json!(total));

@@ -69,6 +69,7 @@ pub(super) async fn one_number(run: BenchOptions) -> Result<()> {
         &[
             ("cpu", Goal::AtMost(1.8)),
             ("idle_memory", Goal::AtMost(80.0)),
+            ("written", Goal::AtMost(2_500.0)),
         ],
     )
     .await
@@ -80,7 +81,11 @@ pub(super) async fn thousand_numbers(run: BenchOptions) -> Result<()> {
         "campaign_thousand",
         &run,
         campaign,
-        &[("cpu", Goal::AtMost(3.0))],
+        &[
+            ("cpu", Goal::AtMost(3.0)),
+            // Each flush rewrites the open blocks of every number, for only ten messages.
+            ("written", Goal::AtMost(3_000.0)),
+        ],
     )
     .await
 }
@@ -174,7 +179,7 @@ async fn measure(
             "MiB",
         ),
         figure("syncs", syncs, "1/message").with_goal(Goal::AtMost(0.1)),
-        figure("written", bytes, "bytes/message").with_goal(Goal::AtMost(2_500.0)),
+        figure("written", bytes, "bytes/message"),
         figure("refused_callbacks", refused, "share").with_goal(Goal::AtMost(0.01)),
     ] {
         print_result(&result);

@@ -28,27 +28,37 @@ const INSTANCES: usize = 1_000;
 /// Messages per second of each instance.
 const RATE: f64 = 10.0;
 
+/// Seconds for a start with a queue of any length. The node is killed while it accepts at full
+/// speed, so its flushes may be as far behind as the store allows. Replaying that part of the log
+/// takes up to two seconds, and fjall's journals up to one more. The rest is for a noisy machine.
+const MAX_SECONDS: f64 = 4.0;
+
 /// Delay between attempts to reach the node.
 const RETRY_DELAY: Duration = Duration::from_millis(2);
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let (small, large) = run.count((1_000_000, 10_000_000), (50_000, 200_000));
     let large = run.rows.map_or(large, |rows| rows as usize);
-    once(
-        &run,
-        small,
-        ["accepting_1m", "sending_1m", "all_sending_1m"],
-    )
-    .await?;
-    once(
-        &run,
-        large,
-        ["accepting_10m", "sending_10m", "all_sending_10m"],
-    )
-    .await
+    let figures = [
+        ("accepting_1m", Some(1.0)),
+        ("sending_1m", Some(2.0)),
+        ("all_sending_1m", None),
+    ];
+    once(&run, small, figures).await?;
+    let figures = [
+        ("accepting_10m", Some(MAX_SECONDS)),
+        ("sending_10m", Some(MAX_SECONDS)),
+        ("all_sending_10m", None),
+    ];
+    once(&run, large, figures).await
 }
 
-async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -> Result<()> {
+/// Each of the `figures` has its name, and its target in seconds.
+async fn once(
+    run: &BenchOptions,
+    messages: usize,
+    figures: [(&'static str, Option<f64>); 3],
+) -> Result<()> {
     let folder = run.folder()?;
     let (address, key, pending) = prepare(&folder, messages).await?;
     let dir = folder.path().join("data");
@@ -76,8 +86,7 @@ async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -
         "pending": pending, "instances": INSTANCES, "per_second": RATE,
         "journal_bytes": journal_bytes,
     });
-    let seconds = [(accepting, Some(1.0)), (first, Some(2.0)), (all, None)];
-    for (figure, (took, most)) in figures.into_iter().zip(seconds) {
+    for ((figure, most), took) in figures.into_iter().zip([accepting, first, all]) {
         let result = BenchResult::new(BENCH, figure, took.as_secs_f64(), "s", details.clone());
         print_result(&match most {
             Some(most) => result.with_goal(Goal::AtMost(most)),

@@ -57,7 +57,7 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   await user.follow("css=[action$=start] button");
   assert.notEqual(user.page.url(), sample);
   await user.follow("css=#next-step a[href$=opt-outs]");
-  assert.equal(await user.page.locator("main tr:has(td)").count(), 2);
+  assert.equal(await user.page.locator("main tr:not(:has(th))").count(), 2);
 });
 
 scenario("number is chosen from those that the token reaches", async (user, site) => {

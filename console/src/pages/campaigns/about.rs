@@ -19,8 +19,8 @@ use crate::visit::Visit;
 /// up to 1,000, and each campaign needs a request for its name.
 const SHOWN_SOURCES: usize = 20;
 
-/// Number of rows of which the preview tries the first and the last for the user's language. One
-/// request reads them.
+/// Number of rows that one request lists for the preview. The preview looks for the user's language
+/// in the first and the last of these rows.
 const PREVIEW_ROWS: usize = 100;
 
 pub(super) struct About {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail};
 use serde::Serialize;
 use tokio::time::sleep;
 use zajil_tasks::try_join_all;
@@ -157,10 +157,15 @@ impl Rounds {
         self.start_campaign().await;
         self.sender.await_sent(self.people.end.into()).await;
         let accepted = self.sender.graph.counts().await?.accepted;
-        ensure!(
-            accepted >= u64::from(self.people.end),
-            "only {accepted} were sent"
-        );
+        if accepted < u64::from(self.people.end) {
+            let (cluster, all) = (&self.sender.cluster, self.people.end);
+            let lost = cluster.nodes.total("zajil_lease_lost_total").await;
+            let statuses = cluster.statuses().await;
+            bail!(
+                "only {accepted} of {all} messages were sent, and the nodes have lost {lost} \
+                 leases. If the machine is overloaded, lower the load. The statuses are {statuses}"
+            );
+        }
         self.latest = Some(Sent {
             counters_before,
             began,

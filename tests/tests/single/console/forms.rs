@@ -62,6 +62,7 @@ async fn only_a_started_sample_offers_the_next_step() -> Result<()> {
 
         let page = page.expect_status(200).text();
         assert_eq!(page.contains("id=\"next-step\""), is_offered, "{page}");
+        assert!(!page.contains("connect your own"), "only admins can");
     }
     Ok(())
 }

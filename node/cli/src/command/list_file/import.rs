@@ -158,14 +158,14 @@ impl ImportFile {
             text += "\n";
             text += &output::table(&total.first_refusals, REFUSAL_COLUMNS);
         }
+        // Unlike a response, the result has `missing` even if it is empty.
+        let result = output::merged(json!({ "missing": [] }), json!(total));
+        output::print_either(&result, &text, json)?;
         if refused > SHOWN_REFUSALS as u64 {
             output::warning(&format!(
                 "only the first {SHOWN_REFUSALS} refused rows are shown"
             ));
         }
-        // Unlike a response, the result has `missing` even if it is empty.
-        let result = output::merged(json!({ "missing": [] }), json!(total));
-        output::print_either(&result, &text, json)?;
         ensure!(
             refused == 0,
             "rows that were not imported: {refused}. Correct them, and import the file again"

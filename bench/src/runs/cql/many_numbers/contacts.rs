@@ -184,12 +184,12 @@ fn join_group(rows: Range<u32>) -> Vec<Post> {
 /// `cpu` has the time of the nodes, and then that of the database if this run has started it.
 fn print_cpu(cpu: &[f64], embedded: f64, rows: u32) {
     let details = json!({ "rows": rows, "nodes_us": cpu[0], "database_us": cpu.get(1) });
-    let result = BenchResult::new(BENCH, "cpu", cpu.iter().sum(), "us/contact", details);
-    let result = result.with_baseline("embedded store", embedded);
-    print_result(&match cpu {
-        [_nodes] => result,
-        _ => result.with_goal(Goal::AtMost(15.0)),
-    });
+    let result = |figure, value| {
+        BenchResult::new(BENCH, figure, value, "us/contact", details.clone())
+            .with_baseline("embedded store", embedded)
+    };
+    print_result(&result("cpu", cpu.iter().sum()));
+    print_result(&result("nodes_cpu", cpu[0]).with_goal(Goal::AtMost(5.0)));
 }
 
 fn print_requests(item: Item, loaded: &DatabaseRequests, idle: &DatabaseRequests, rows: u32) {
@@ -200,6 +200,7 @@ fn print_requests(item: Item, loaded: &DatabaseRequests, idle: &DatabaseRequests
     });
     for (figure, value, most) in [
         ("requests", cost.requests, 1.0),
+        ("partitions", cost.partitions, 4.0),
         ("paxos_rounds", cost.paxos_rounds, 0.05),
     ] {
         let result = BenchResult::new(BENCH, figure, value, "1/item", details.clone());

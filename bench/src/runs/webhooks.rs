@@ -32,7 +32,8 @@ pub(super) async fn delivery(run: BenchOptions) -> Result<()> {
     let ((), alone) = node.measure(pause(seconds)).await?;
     node.create_webhooks(&receivers.addresses).await?;
     let (posted, usage) = node.measure(receivers.measure(seconds)).await?;
-    let rate = node.rate();
+    // The node was also measured while the benchmark waited for the report of the receivers.
+    let (usage, rate) = (usage.during(seconds), node.rate());
     node.kill().await;
     let bare = bare::cpu_each(&mut receivers, &posted.requests, rate, seconds).await?;
     let children = cpu_of_children()?.saturating_sub(children);

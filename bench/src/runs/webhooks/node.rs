@@ -50,6 +50,7 @@ pub(super) struct NodeUsage {
     pub(super) cpu: Duration,
     /// Messages that were sent.
     pub(super) sent: u64,
+    seconds: f64,
 }
 
 /// Client of the Integration API.
@@ -149,7 +150,7 @@ impl WebhookNode {
             "the node sent only {sent} messages in {seconds:.1} s"
         );
         let sent = sent as u64;
-        Ok((result, NodeUsage { cpu, sent }))
+        Ok((result, NodeUsage { cpu, sent, seconds }))
     }
 
     fn cpu(&self) -> Result<Duration> {
@@ -164,6 +165,18 @@ impl WebhookNode {
     /// Kills the node, and waits until it has ended.
     pub(super) async fn kill(mut self) {
         self.node.kill().await;
+    }
+}
+
+impl NodeUsage {
+    /// Returns the part of the usage that falls into so many seconds.
+    pub(super) fn during(self, seconds: f64) -> Self {
+        let share = seconds / self.seconds;
+        Self {
+            cpu: self.cpu.mul_f64(share),
+            sent: (self.sent as f64 * share) as u64,
+            seconds,
+        }
     }
 }
 

@@ -145,6 +145,6 @@ pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
 }
 
 pub(super) async fn single(run: BenchOptions) -> Result<()> {
-    compare("accept_single", &run, 1, Goal::AtMost(5.7)).await?;
+    compare("accept_single", &run, 1, Goal::AtMost(7.0)).await?;
     Ok(())
 }

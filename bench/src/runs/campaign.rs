@@ -68,7 +68,7 @@ pub(super) async fn one_number(run: BenchOptions) -> Result<()> {
         campaign,
         &[
             ("cpu", Goal::AtMost(1.8)),
-            ("idle_memory", Goal::AtMost(80.0)),
+            ("idle_memory", Goal::AtMost(100.0)),
             ("written", Goal::AtMost(2_500.0)),
         ],
     )

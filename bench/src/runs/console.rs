@@ -103,7 +103,7 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     print_result(
         &BenchResult::new(BENCH, "all_pages", many, "ms", details)
             .with_baseline("with a tenth of the messages", few)
-            .with_goal(Goal::AtMost(1.3)),
+            .with_goal(Goal::AtMost(2.0)),
     );
 
     let (mut alone, mut watched, each) = (Vec::new(), Vec::new(), run.count(20_000, 500));

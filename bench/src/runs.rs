@@ -215,8 +215,8 @@ pub(crate) struct BenchOptions {
     #[arg(long)]
     quick: bool,
     /// Number of rows or messages in `backlog`, `restart`, `contacts`, `send`, `changed_values`,
-    /// `memory`, `report`, `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`,
-    /// and for each node in `cql_scale`.
+    /// `memory`, `report`, `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
+    /// In `cql_scale`, it is the number of messages for each node.
     #[arg(long)]
     rows: Option<u32>,
     /// Number of instances in `report`, `campaign_rate` and the benchmarks whose names begin with `cql_`.

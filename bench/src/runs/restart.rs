@@ -30,7 +30,8 @@ const RATE: f64 = 10.0;
 
 /// Seconds for a start with a queue of any length. The node is killed while it accepts at full
 /// speed, so its flushes may be as far behind as the store allows. Replaying that part of the log
-/// takes up to two seconds, and fjall's journals up to one more. The rest is for a noisy machine.
+/// takes up to two seconds, and fjall's journals up to one more. A slow machine can need twice as
+/// long, and then misses this target.
 const MAX_SECONDS: f64 = 4.0;
 
 /// Delay between attempts to reach the node.

@@ -169,7 +169,7 @@ impl WebhookNode {
 }
 
 impl NodeUsage {
-    /// Returns the part of the usage that falls into so many seconds.
+    /// Scales the usage to a period of `seconds`.
     pub(super) fn during(self, seconds: f64) -> Self {
         let share = seconds / self.seconds;
         Self {

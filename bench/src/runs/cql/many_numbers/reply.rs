@@ -14,8 +14,9 @@ use crate::server::Server;
 
 const BENCH: &str = "cql_reply";
 
-/// Requests a second by which two counts of the same idle nodes may differ.
-const NOISE: f64 = 0.5;
+/// Requests a second that a webhook may add. Its shard is searched twice a minute, and a count is
+/// shorter than the intervals of other background work, so two counts of idle nodes differ a little.
+const MAX_ADDED: f64 = 1.0;
 
 pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     let builder = ClusterBuilder::new().with("webhooks.allow_networks", "127.0.0.0/8");
@@ -34,7 +35,7 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
         "with": with.by_kind(with.seconds), "without": without.by_kind(without.seconds),
     });
     let result = BenchResult::new(BENCH, "idle_webhook_requests", added, "1/s", details);
-    print_result(&result.with_goal(Goal::AtMost(NOISE)));
+    print_result(&result.with_goal(Goal::AtMost(MAX_ADDED)));
 
     let address = |node: &u8| cluster.nodes.node(*node).addresses().api();
     let nodes: Option<Vec<_>> = NODES.iter().map(address).collect();

@@ -159,11 +159,11 @@ impl Rounds {
         let accepted = self.sender.graph.counts().await?.accepted;
         if accepted < u64::from(self.people.end) {
             let (cluster, all) = (&self.sender.cluster, self.people.end);
-            let lost = cluster.nodes.total("zajil_lease_lost_total").await;
+            let lost = cluster.nodes.lost_leases().await;
             let statuses = cluster.statuses().await;
             bail!(
                 "only {accepted} of {all} messages were sent, and the nodes have lost {lost} \
-                 leases. If the machine is overloaded, lower the load. The statuses are {statuses}"
+                 leases. The machine may be too slow for this load. The statuses are {statuses}"
             );
         }
         self.latest = Some(Sent {

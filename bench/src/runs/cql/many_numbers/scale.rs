@@ -13,9 +13,9 @@ use crate::result::BenchResult;
 use crate::runs::cql::requests::count_during;
 use crate::runs::{BenchOptions, print_result};
 
-/// Messages of a campaign for each node, which make 50 a second. With twice as many, six nodes
-/// overload two cores. Overload puts more messages into each request, and so hides their cost.
-const ROWS_OF_A_NODE: u32 = 1_500;
+/// Messages a second for each node. With twice as many, six nodes overload two cores. Overload puts
+/// more messages into each request, and so hides their cost.
+const RATE_OF_A_NODE: f64 = 50.0;
 
 /// Numbers for each node. Chance decides which node owns a number, as in a real cluster.
 const NUMBERS_OF_A_NODE: u32 = 16;
@@ -34,14 +34,15 @@ const FIGURES: [Figure; 5] = [
 ];
 
 pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
-    let rows = run.rows.unwrap_or(run.count(ROWS_OF_A_NODE, 200));
     let seconds = run.seconds(30.0, 10.0);
+    let usual = run.count(RATE_OF_A_NODE, 20.0);
+    let rate = run.rows.map_or(usual, |rows| f64::from(rows) / seconds);
     let mut clusters = Vec::new();
     for nodes in [1, 3, 6] {
         let load = Load {
             nodes,
             numbers: run.numbers.unwrap_or(NUMBERS_OF_A_NODE) * u32::from(nodes),
-            rate: f64::from(rows) * f64::from(nodes) / seconds,
+            rate: rate * f64::from(nodes),
             seconds,
         };
         clusters.push(Rounds::start(&run, OWN_PROGRAM, load).await?);

@@ -31,6 +31,7 @@ async fn repeated_forms_send_once() -> Result<()> {
 async fn only_a_started_sample_offers_the_next_step() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let admin = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
     let sample = async |key: u8| {
         let form = format!("key={key}&instance=number-0");
         let page = target(user.post("/console/campaigns/sample", &form).await);
@@ -63,6 +64,9 @@ async fn only_a_started_sample_offers_the_next_step() -> Result<()> {
         let page = page.expect_status(200).text();
         assert_eq!(page.contains("id=\"next-step\""), is_offered, "{page}");
         assert!(!page.contains("connect your own"), "only admins can");
+        let page = admin.get(&format!("/console/campaigns/{id}")).await;
+        let page = page.expect_status(200).text();
+        assert_eq!(page.contains("connect your own"), is_offered, "{page}");
     }
     Ok(())
 }

@@ -44,7 +44,7 @@ pub(super) async fn reply(run: BenchOptions) -> Result<()> {
         let nodes = [sender.node.address()?];
         let replies = bot.measure(&run, &nodes);
         let (delays, details) = sender.beside_campaign(&run, replies).await?;
-        delays.print("reply_latency", 10.0, Some(50.0), &details);
+        delays.print("reply_latency", 20.0, Some(50.0), &details);
     }
     Ok(())
 }

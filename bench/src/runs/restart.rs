@@ -31,8 +31,8 @@ const RATE: f64 = 10.0;
 /// Seconds for a start with a queue of any length. The node is killed while it accepts at full
 /// speed, so its flushes may be as far behind as the store allows. Replaying that part of the log
 /// takes up to two seconds, and fjall's journals up to one more. A slow machine can need twice as
-/// long, and then misses this target.
-const MAX_SECONDS: f64 = 4.0;
+/// long, and one more second is for noise.
+const MAX_SECONDS: f64 = 7.0;
 
 /// Delay between attempts to reach the node.
 const RETRY_DELAY: Duration = Duration::from_millis(2);

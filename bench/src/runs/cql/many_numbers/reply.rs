@@ -14,8 +14,8 @@ use crate::server::Server;
 
 const BENCH: &str = "cql_reply";
 
-/// Requests a second that a webhook may add. Its shard is searched twice a minute, and a count is
-/// shorter than the intervals of other background work, so two counts of idle nodes differ a little.
+/// Database requests a second that an idle webhook may add. Its shard is searched twice a minute,
+/// and other background work makes two counts of the same idle nodes differ a little.
 const MAX_ADDED: f64 = 1.0;
 
 pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {

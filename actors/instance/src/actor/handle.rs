@@ -84,6 +84,15 @@ impl Default for NotifyCredit {
     }
 }
 
+impl NotifyCredit {
+    /// Uses credit for a chunk, and returns whether the actor may get it. The actor gets nothing
+    /// after a missed message: it would continue behind the newer chunk, and never read that message.
+    fn admits(&self, chunk: &Chunk) -> bool {
+        let count = i64::from(chunk.len());
+        self.messages.fetch_sub(count, Ordering::AcqRel) > 0 && !self.missed.load(Ordering::Acquire)
+    }
+}
+
 #[derive(derive_more::Debug)]
 #[debug("InstanceHandle({instance})")]
 pub struct InstanceHandle {
@@ -215,10 +224,7 @@ impl InstanceHandle {
     /// Sends durable messages to the actor, within its credit.
     pub fn notify_stored(&self, chunk: &Arc<Chunk>) {
         let credit = &self.credits[slot(chunk.queue.lane())];
-        let count = i64::from(chunk.len());
-        let sent = credit.messages.fetch_sub(count, Ordering::AcqRel) > 0
-            && !credit.missed.load(Ordering::Acquire)
-            && self.send(InstanceMsg::Stored(chunk.clone()));
+        let sent = credit.admits(chunk) && self.send(InstanceMsg::Stored(chunk.clone()));
         if !sent {
             self.mark_missed(credit, chunk);
         }
@@ -228,9 +234,7 @@ impl InstanceHandle {
     /// the credit is used up, the actor goes back in the log later, and reads them there.
     pub fn notify_stored_out_of_order(&self, chunk: &Arc<Chunk>) {
         let credit = &self.credits[slot(chunk.queue.lane())];
-        let count = i64::from(chunk.len());
-        let sent = credit.messages.fetch_sub(count, Ordering::AcqRel) > 0
-            && self.send(InstanceMsg::StoredOutOfOrder(chunk.clone()));
+        let sent = credit.admits(chunk) && self.send(InstanceMsg::StoredOutOfOrder(chunk.clone()));
         if !sent {
             credit.late.fetch_min(chunk.first.get(), Ordering::AcqRel);
             self.mark_missed(credit, chunk);
@@ -348,7 +352,27 @@ impl CarriesProblem for SessionStatus {}
 
 #[cfg(test)]
 mod tests {
+    use ractor::{Actor, ActorProcessingErr};
+
     use super::*;
+    use crate::actor::queue_reader::tests::chunk;
+
+    /// Takes every mailbox message, and does nothing.
+    struct IdleActor;
+
+    impl Actor for IdleActor {
+        type Msg = InstanceMsg;
+        type State = ();
+        type Arguments = ();
+
+        async fn pre_start(
+            &self,
+            _: ActorRef<InstanceMsg>,
+            (): (),
+        ) -> Result<(), ActorProcessingErr> {
+            Ok(())
+        }
+    }
 
     fn handle() -> Arc<InstanceHandle> {
         Arc::new(InstanceHandle::new(
@@ -384,5 +408,21 @@ mod tests {
 
         assert!(handle.missed(Lane::Normal));
         assert!(!handle.missed(Lane::High));
+    }
+
+    #[tokio::test]
+    async fn reserved_ids_do_not_overtake_a_missed_message() {
+        let (actor, _task) = Actor::spawn(None, IdleActor, ()).await.unwrap();
+        let handle = handle();
+        handle.set_actor(Some(actor));
+        handle.grant(Lane::Normal, 1);
+        handle.notify_stored_out_of_order(&chunk(10));
+        assert_eq!(handle.take_late(Lane::Normal), None, "the actor got it");
+        handle.notify_stored(&chunk(20));
+        handle.refill(Lane::Normal, 10);
+
+        handle.notify_stored_out_of_order(&chunk(30));
+
+        assert_eq!(handle.take_late(Lane::Normal), MessageId::new(30));
     }
 }

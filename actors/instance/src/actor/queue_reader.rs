@@ -298,7 +298,7 @@ impl QueueReader {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use zajil_model::id::{AccountId, InstanceId, RequestId};
     use zajil_model::message::lifecycle::MessageState;
     use zajil_model::message::{Message, OnAmbiguous, Payload};
@@ -309,7 +309,7 @@ mod tests {
         MessageId::new(n).unwrap()
     }
 
-    fn chunk(first: u64) -> Arc<Chunk> {
+    pub(in crate::actor) fn chunk(first: u64) -> Arc<Chunk> {
         Arc::new(Chunk {
             account: AccountId::new(1).unwrap(),
             instance: InstanceId::new(1).unwrap(),

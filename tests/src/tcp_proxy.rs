@@ -102,7 +102,8 @@ impl TcpProxy {
 
 async fn serve(listener: TcpListener, target: ProxyTarget) {
     let mut passing = JoinSet::new();
-    while let Ok((from, _)) = listener.accept().await {
+    loop {
+        let (from, _) = listener.accept().await.expect("the proxy accepts");
         let to = match &target {
             ProxyTarget::Fixed(address) => Some(*address),
             ProxyTarget::Nodes(balancer) => balancer.next(),

@@ -12,6 +12,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufStream};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
+use crate::clock::Stopwatch;
 use crate::customer::Customer;
 use crate::tcp_proxy::{ProxyTarget, TcpProxy};
 use crate::wait::{await_with_progress, seconds};
@@ -53,6 +54,7 @@ pub struct WebhookReceiver {
 struct Received {
     reaction: Mutex<Reaction>,
     requests: Mutex<Vec<WebhookRequest>>,
+    since_last_request: Mutex<Stopwatch>,
 }
 
 impl WebhookReceiver {
@@ -66,6 +68,7 @@ impl WebhookReceiver {
         let received = Arc::new(Received {
             reaction: Mutex::new(Reaction::Respond(200)),
             requests: Mutex::default(),
+            since_last_request: Mutex::new(Stopwatch::start()),
         });
         let mut server = JoinSet::new();
         server.spawn(serve(listener, Arc::clone(&received)));
@@ -136,15 +139,30 @@ impl WebhookReceiver {
                 }
             }
             seen = requests.len();
-            missing.is_empty().then_some(()).ok_or(missing.len())
+            let Some(first) = missing.first() else {
+                return Ok(());
+            };
+            Err(format!("{} are missing, such as {first}", missing.len()))
         })
         .await;
     }
 }
 
+/// After a failure, shows whether the webhook has stopped, or has only left out some events.
+impl Drop for WebhookReceiver {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let count = self.received.requests.lock().len();
+            let silence = self.received.since_last_request.lock().elapsed();
+            println!("the webhook got {count} requests, and none for the last {silence:.1?}");
+        }
+    }
+}
+
 async fn serve(listener: TcpListener, received: Arc<Received>) {
     let mut responding = JoinSet::new();
-    while let Ok((stream, _)) = listener.accept().await {
+    loop {
+        let (stream, _) = listener.accept().await.expect("the receiver accepts");
         responding.spawn(respond(BufStream::new(stream), Arc::clone(&received)));
         while responding.try_join_next().is_some() {}
     }
@@ -155,6 +173,7 @@ async fn respond(mut stream: BufStream<TcpStream>, received: Arc<Received>) {
         let reaction = *received.reaction.lock();
         let request = WebhookRequest { id, body, reaction };
         received.requests.lock().push(request);
+        *received.since_last_request.lock() = Stopwatch::start();
         let (status, connection) = match reaction {
             Reaction::Respond(status) => (status, "close"),
             Reaction::AcceptAfter(delay) => {

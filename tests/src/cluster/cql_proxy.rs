@@ -139,7 +139,8 @@ impl CqlProxy {
 
 async fn serve(listener: TcpListener, database: SocketAddr, state: watch::Sender<State>) {
     let mut connections = JoinSet::new();
-    while let Ok((node, _)) = listener.accept().await {
+    loop {
+        let (node, _) = listener.accept().await.expect("the proxy accepts");
         let connection = Connection {
             state: state.clone(),
             marked_stream: OnceLock::new(),

@@ -1,5 +1,5 @@
-//! Waits until all messages are settled. A wait that fails says whether their number still fell,
-//! and what they wait for.
+//! Waits until messages are settled or read. A wait that fails says how far they have come, and what
+//! they wait for.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,7 +9,7 @@ use http::Method;
 use serde_json::Value;
 use zajil_model::message::lifecycle::Status;
 
-use super::{Customer, text};
+use super::{Customer, read_status, text};
 use crate::clock::Stopwatch;
 use crate::http::RequestOptions;
 use crate::wait::millis;
@@ -49,6 +49,32 @@ impl Customer {
             if since.elapsed() > timeout {
                 let (course, waits) = (course(&counts), self.describe_waits().await);
                 panic!("{left} messages are not settled\n{course}\n{waits}");
+            }
+            tokio::time::sleep(COUNT_INTERVAL).await;
+        }
+    }
+
+    /// Waits until these messages are read.
+    ///
+    /// # Panics
+    /// Some of them are not read within `timeout`.
+    pub async fn await_all_read(&self, ids: &[u64], timeout: Duration) {
+        let since = Stopwatch::start();
+        loop {
+            let mut unread = BTreeMap::new();
+            for id in ids {
+                let response = self.get(&format!("/messages/{id}/status")).await;
+                // A shard that is moving may cause an error for a moment.
+                if !response.is_success() || read_status(&response.data()) != Status::Read {
+                    unread.insert(id, response.text());
+                }
+            }
+            if unread.is_empty() {
+                return;
+            }
+            if since.elapsed() > timeout {
+                println!("messages that are not read: {unread:?}");
+                panic!("not all are read\n{}", self.describe_waits().await);
             }
             tokio::time::sleep(COUNT_INTERVAL).await;
         }

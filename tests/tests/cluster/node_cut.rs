@@ -8,7 +8,6 @@
 
 mod barriers;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,7 +19,7 @@ use zajil_tests::clock::{Stopwatch, wall_micros};
 use zajil_tests::cloud_api::CloudCluster;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::cql::Cql;
-use zajil_tests::customer::{TextMessage, ids};
+use zajil_tests::customer::{Customer, TextMessage, ids};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::network::{Cut, Network};
 use zajil_tests::operator::Pace;
@@ -71,8 +70,8 @@ async fn unreachable_node_keeps_barriers_and_gives_up_its_shards() -> Result<()>
     let (raised, ()) = tokio::join!(barriers.raise(cluster), async {
         cluster.await_aside(victim, PATIENCE).await;
         println!("node {victim} is replaced after {:.1?}", cut.elapsed());
-        let events = send_through(cluster, &remaining, &instances).await;
-        webhook.await_events(events).await;
+        let sent = send_through(cluster, &remaining, &instances).await;
+        await_read_events(&cluster.customer_at(remaining[0]), &webhook, &sent).await;
         let took = cut.elapsed();
         println!("requests and events work after {took:.1?}");
         assert!(took < SERVING_LIMIT, "they work only after {took:?}");
@@ -85,8 +84,8 @@ async fn unreachable_node_keeps_barriers_and_gives_up_its_shards() -> Result<()>
     let healed = Stopwatch::start();
     cluster.await_whole(PATIENCE).await;
     println!("node {victim} has returned after {:.1?}", healed.elapsed());
-    let events = send_through(cluster, &[victim], &instances).await;
-    webhook.await_events(events).await;
+    let sent = send_through(cluster, &[victim], &instances).await;
+    await_read_events(&cluster.customer_at(victim), &webhook, &sent).await;
     load.stop().await;
 
     cluster.rules.barriers = raised;
@@ -106,10 +105,9 @@ async fn start_webhook(network: &Network, cluster: &Cluster) -> Result<WebhookRe
     Ok(receiver)
 }
 
-/// Lets each of these nodes accept a message for each instance. Returns the ids of the events that
-/// report that the messages were read.
-async fn send_through(cluster: &Cluster, nodes: &[u8], instances: &[u64]) -> BTreeSet<String> {
-    let mut events = BTreeSet::new();
+/// Lets each of these nodes accept a message for each instance. Returns their ids.
+async fn send_through(cluster: &Cluster, nodes: &[u8], instances: &[u64]) -> Vec<u64> {
+    let mut sent = Vec::new();
     for node in nodes {
         let customer = cluster.customer_at(*node);
         for instance in instances {
@@ -118,9 +116,15 @@ async fn send_through(cluster: &Cluster, nodes: &[u8], instances: &[u64]) -> BTr
             let sending = customer.send_idempotently(*instance, &message);
             let response = tokio::time::timeout(PATIENCE, sending).await;
             let response = response.unwrap_or_else(|_| panic!("node {node} refuses {instance}"));
-            let id = ids(&response.expect_status(201))[0];
-            events.insert(format!("message-{id}-read"));
+            sent.extend(ids(&response.expect_status(201)));
         }
     }
-    events
+    sent
+}
+
+/// Waits for the statuses first, so that a failure shows whether sending or the webhook has stopped.
+async fn await_read_events(customer: &Customer, webhook: &WebhookReceiver, messages: &[u64]) {
+    customer.await_all_read(messages, PATIENCE).await;
+    let events = messages.iter().map(|id| format!("message-{id}-read"));
+    webhook.await_events(events.collect()).await;
 }

@@ -142,7 +142,8 @@ impl WebhookReceiver {
             let Some(first) = missing.first() else {
                 return Ok(());
             };
-            Err(format!("{} are missing, such as {first}", missing.len()))
+            let count = missing.len();
+            Err(format!("{count} events are missing, such as {first}"))
         })
         .await;
     }

@@ -1,5 +1,5 @@
-//! Waits until messages are settled or read. A wait that fails says how far they have come, and what
-//! they wait for.
+//! Waits until messages are settled or read. A wait that fails says how far they have come, and
+//! what they wait for.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -74,7 +74,7 @@ impl Customer {
             }
             if since.elapsed() > timeout {
                 println!("messages that are not read: {unread:?}");
-                panic!("not all are read\n{}", self.describe_waits().await);
+                panic!("not all messages are read\n{}", self.describe_waits().await);
             }
             tokio::time::sleep(COUNT_INTERVAL).await;
         }

@@ -29,7 +29,7 @@ use zajil_tests::webhook_receiver::WebhookReceiver;
 
 use barriers::Barriers;
 
-/// Time without progress after which a wait fails. The cut lasts until all waits have ended.
+/// Time after which a wait fails. The cut lasts until all waits have ended.
 const PATIENCE: Duration = seconds(60);
 
 /// Time from the cut until requests and events must work. A busy machine gets half as much again as
@@ -122,7 +122,7 @@ async fn send_through(cluster: &Cluster, nodes: &[u8], instances: &[u64]) -> Vec
     sent
 }
 
-/// Waits for the statuses first, so that a failure shows whether sending or the webhook has stopped.
+/// Waits for the statuses first, so that a failure shows whether sending or posting has stopped.
 async fn await_read_events(customer: &Customer, webhook: &WebhookReceiver, messages: &[u64]) {
     customer.await_all_read(messages, PATIENCE).await;
     let events = messages.iter().map(|id| format!("message-{id}-read"));

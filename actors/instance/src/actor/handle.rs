@@ -86,8 +86,9 @@ impl Default for NotifyCredit {
 
 impl NotifyCredit {
     /// Uses credit for a chunk, and returns whether the actor may get it. The actor gets nothing
-    /// after a missed message: it would continue behind the newer chunk, and never read that message.
-    fn admits(&self, chunk: &Chunk) -> bool {
+    /// after a missed message, because it would continue after the newer chunk and never read that
+    /// message. This relies on the store confirming the appends of an instance one at a time.
+    fn try_use(&self, chunk: &Chunk) -> bool {
         let count = i64::from(chunk.len());
         self.messages.fetch_sub(count, Ordering::AcqRel) > 0 && !self.missed.load(Ordering::Acquire)
     }
@@ -224,17 +225,17 @@ impl InstanceHandle {
     /// Sends durable messages to the actor, within its credit.
     pub fn notify_stored(&self, chunk: &Arc<Chunk>) {
         let credit = &self.credits[slot(chunk.queue.lane())];
-        let sent = credit.admits(chunk) && self.send(InstanceMsg::Stored(chunk.clone()));
+        let sent = credit.try_use(chunk) && self.send(InstanceMsg::Stored(chunk.clone()));
         if !sent {
             self.mark_missed(credit, chunk);
         }
     }
 
     /// Sends durable messages whose ids may be lower than those that the actor has already read. If
-    /// the credit is used up, the actor goes back in the log later, and reads them there.
+    /// the actor may not get them now, it goes back in the log later, and reads them there.
     pub fn notify_stored_out_of_order(&self, chunk: &Arc<Chunk>) {
         let credit = &self.credits[slot(chunk.queue.lane())];
-        let sent = credit.admits(chunk) && self.send(InstanceMsg::StoredOutOfOrder(chunk.clone()));
+        let sent = credit.try_use(chunk) && self.send(InstanceMsg::StoredOutOfOrder(chunk.clone()));
         if !sent {
             credit.late.fetch_min(chunk.first.get(), Ordering::AcqRel);
             self.mark_missed(credit, chunk);

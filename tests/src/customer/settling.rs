@@ -118,7 +118,7 @@ impl Customer {
             lines.extend(samples.map(|sample| format!("  node {number}: {sample}")));
         }
         if lines.is_empty() {
-            return "  no node runs it".to_owned();
+            return "  none of the nodes that this client uses runs it".to_owned();
         }
         lines.join("\n")
     }

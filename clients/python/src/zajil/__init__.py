@@ -25,4 +25,4 @@ deferred.import_on_use(
     | dict.fromkeys(_DICTIONARIES, "zajil.generated.dictionaries"),
 )
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"

@@ -32,8 +32,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     }
 
     /// Completes or cancels the writes of several partitions that any node has begun. Returns
-    /// whether none of them remains, so that none can take effect later. No node of version 0.7 may
-    /// be running, because its writes cannot be cancelled safely.
+    /// whether none of them remains, so that none can take effect later.
     async fn finish_open_writes(&self) -> Result<bool> {
         Ok(true)
     }

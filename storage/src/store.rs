@@ -27,15 +27,11 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Returns the partitions of a table that have the rows of one day, in no order.
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>>;
 
-    /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. For that, a
-    /// database reads all its partition keys, once.
+    /// Adds the partitions that were stored without an entry to [`Self::dated_partitions`]. For that,
+    /// a database reads all its partition keys, once.
     async fn find_earlier_partitions(&self) -> Result<()> {
         Ok(())
     }
-
-    /// Says that no node of version 0.7 uses the store any more. From then on, a database writes the
-    /// index of people in a form that such a node would not find.
-    fn on_upgraded(&self) {}
 
     /// Deletes an erased person from the index of people, which only a database has. A search may
     /// then miss their messages that were [stored](crate::MessageRecord::stored_since) up to `until`.

@@ -52,8 +52,8 @@ pub(crate) enum Record {
     Accept(Arc<Chunk>),
     Outcomes(Vec<Outcome>),
     CancelAll(MassCancel),
-    /// Outcomes whose messages count on the day of their acceptance, as in version 0.7. A cluster
-    /// writes this and the next record until it is upgraded.
+    /// Outcomes whose messages count on the day of their acceptance. Only older logs have this and
+    /// the next record.
     UndatedOutcomes(Vec<Outcome>),
     UndatedCancelAll(MassCancel),
     Rows(Vec<RowChange>),
@@ -85,11 +85,6 @@ pub(crate) struct RecordFlags {
 
 /// Encodes the entries of an append as records, in order. Empty entries make no record.
 pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>> {
-    encode_for(entries, true)
-}
-
-/// Like [`encode`], for a cluster that may still have nodes of the version before.
-pub(crate) fn encode_for(entries: Vec<Entry>, is_upgraded: bool) -> Result<Vec<Encoded>> {
     let mut records = Vec::with_capacity(entries.len());
     for entry in entries {
         match entry {
@@ -98,10 +93,7 @@ pub(crate) fn encode_for(entries: Vec<Entry>, is_upgraded: bool) -> Result<Vec<E
             }
             Entry::Accept(chunk) => chunk::encode(chunk, &mut records)?,
             Entry::Outcomes(outcomes) if outcomes.is_empty() => {}
-            Entry::Outcomes(outcomes) => records.push(encode_record(match is_upgraded {
-                true => Record::Outcomes(outcomes),
-                false => Record::UndatedOutcomes(outcomes),
-            })),
+            Entry::Outcomes(outcomes) => records.push(encode_record(Record::Outcomes(outcomes))),
             Entry::CancelAll {
                 account,
                 instance,
@@ -118,10 +110,7 @@ pub(crate) fn encode_for(entries: Vec<Entry>, is_upgraded: bool) -> Result<Vec<E
                     at,
                     discards,
                 };
-                records.push(encode_record(match is_upgraded {
-                    true => Record::CancelAll(cancel),
-                    false => Record::UndatedCancelAll(cancel),
-                }));
+                records.push(encode_record(Record::CancelAll(cancel)));
             }
             Entry::Rows(rows) if rows.is_empty() => {}
             Entry::Rows(rows) => records.push(encode_record(Record::Rows(changes(rows)))),

@@ -107,8 +107,6 @@ struct CqlInner {
     waiting: Arc<AtomicUsize>,
     closed: AtomicBool,
     listed: dated::Listed,
-    /// Set once no node of 0.7 is left, so that the index of people can be written by week.
-    is_upgraded: AtomicBool,
 }
 
 /// A store in a database that several nodes share.
@@ -133,9 +131,8 @@ pub struct CqlStore {
 }
 
 impl CqlStore {
-    /// Connects to the database, creates the keyspace and its tables if necessary, and completes
-    /// the interrupted writes of stopped nodes. Blocks until the database responds, for some
-    /// seconds at most.
+    /// Connects to the database, and creates the keyspace and its tables if necessary. Blocks until
+    /// the database responds, for some seconds at most.
     ///
     /// # Errors
     /// No contact point responds, or the keyspace does not match the configuration.
@@ -182,8 +179,6 @@ impl CqlStore {
     ) -> Result<CqlInner, CqlOpenError> {
         zajil_storage::metrics::describe_cql();
         let db = Arc::new(CqlDatabase::connect(&config).await?);
-        // Before this node builds on their rows. If it fails, the sweep reports that and retries.
-        intents::earlier::finish_abandoned(&db).await.ok();
         let open_context = OpenContext::new(Arc::clone(&db), handle, config.budgets);
         Ok(CqlInner {
             db,
@@ -197,7 +192,6 @@ impl CqlStore {
             waiting: Arc::default(),
             closed: AtomicBool::new(false),
             listed: dated::Listed::default(),
-            is_upgraded: AtomicBool::new(false),
         })
     }
 }

@@ -21,9 +21,8 @@
 //! - **Plain rows are written before any lock is removed**, and always with the timestamp of the
 //!   commit. So whoever sees a part of a write also finds its plain rows, and later writes win.
 //!
-//! The new value is stored in the row, and the old one in the lock, because nodes of version 0.7
-//! do not know locks. They must find a name taken as soon as a write is about to take it. For the
-//! same reason, a row that is to be deleted keeps its value until its lock is removed.
+//! The new value is stored in the row, and the old one in the lock. A row that is to be deleted
+//! keeps its value until its lock is removed.
 
 use std::time::Duration;
 

@@ -192,10 +192,8 @@ fn chunk_format_is_stable() {
 
 #[test]
 fn outcome_format_is_stable() {
-    let [earlier, dated] = [false, true].map(|is_upgraded| {
-        let records = encode_for(vec![Entry::Outcomes(outcomes())], is_upgraded);
-        records.unwrap().remove(0).payload
-    });
+    let [earlier, dated] = [Record::UndatedOutcomes, Record::Outcomes]
+        .map(|record| encode_single(record(outcomes())).payload);
 
     assert_eq!(hex(&earlier), GOLDEN_OUTCOMES);
     assert_eq!((dated[1], &dated[2..]), (9, &earlier[2..]));

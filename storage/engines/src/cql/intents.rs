@@ -1,7 +1,7 @@
 //! Carries out the [writes of rows](crate::intents) in a CQL database.
 //!
-//! The slots of intents are rows of the table `intents`, whose column `begun` has the id. They are
-//! in buckets that version 0.7 does not read.
+//! The slots of intents are rows of the table `intents`, whose column `begun` has the id. The
+//! lower buckets belong to the [earlier form](earlier).
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -17,7 +17,7 @@ use super::row_table;
 use super::statements::PAGE_ROWS;
 use crate::intents::{self, Intent, IntentId, Partitions, State, StoredRow, Swap, Swapped};
 
-pub(super) mod earlier;
+mod earlier;
 #[cfg(test)]
 mod tests;
 
@@ -32,7 +32,7 @@ pub(super) async fn write(db: &CqlDatabase, rows: Vec<RowWrite>) -> Result<Write
     intents::write(db, rows).await
 }
 
-/// Finishes all open writes, and returns whether none of them remains. No node of 0.7 may be running.
+/// Finishes all open writes, and returns whether none of them remains.
 pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool> {
     // The earlier ones come first, because another node may have begun a write to finish one.
     let are_earlier_finished = earlier::finish_all(db).await?;

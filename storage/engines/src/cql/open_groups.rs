@@ -316,8 +316,7 @@ impl CqlInner {
         if self.waiting.load(Ordering::Acquire) > MAX_QUEUED_BYTES {
             return Err(StoreError::Overloaded);
         }
-        let is_upgraded = self.is_upgraded.load(Ordering::Acquire);
-        Ok((serving, codec::encode_for(append.entries, is_upgraded)?))
+        Ok((serving, codec::encode(append.entries)?))
     }
 
     /// Queries a shard. If this node does not serve it, queries a read view of the stored data.

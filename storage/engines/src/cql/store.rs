@@ -439,10 +439,6 @@ impl Store for CqlStore {
             .await
     }
 
-    fn on_upgraded(&self) {
-        self.shared.is_upgraded.store(true, Ordering::Release);
-    }
-
     async fn forget_recipient(
         &self,
         account: AccountId,

@@ -11,9 +11,9 @@ use zajil_model::id::Shard;
 use zajil_storage::{Result, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
+use super::CqlInner;
 use super::person_index::fill;
 use super::shard::ShardProjection;
-use super::{CqlInner, intents};
 use crate::intents::Sweep;
 
 /// Interval between checks for stalled groups. A group counts as stalled after ten seconds.
@@ -22,9 +22,6 @@ const STALLED_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between searches for interrupted writes, each of which takes one request. The second
 /// search that finds a write finishes it.
 const INTENTS_INTERVAL: Duration = Duration::from_secs(20);
-
-/// Every third search includes the writes of version 0.7, which takes 16 more requests.
-const EARLIER_INTENTS_ROUNDS: u64 = 3;
 
 /// Pause of the backfill while no shard has work or room for it. A flush makes room.
 const BACKFILL_PAUSE: Duration = Duration::from_secs(1);
@@ -97,17 +94,14 @@ async fn report_stalled(shared: Weak<CqlInner>) {
 }
 
 async fn finish_intents_periodically(shared: Weak<CqlInner>) {
-    let (mut sweep, mut earlier) = (Sweep::default(), Ok(()));
-    for round in 1_u64.. {
+    let mut sweep = Sweep::default();
+    loop {
         tokio::time::sleep(INTENTS_INTERVAL).await;
         let Some(db) = shared.upgrade().map(|shared| Arc::clone(&shared.db)) else {
             return;
         };
-        if round.is_multiple_of(EARLIER_INTENTS_ROUNDS) {
-            earlier = intents::earlier::finish_abandoned(&db).await.map(drop);
-        }
         // A failure is only reported, because the store can work without a sweep.
-        let finished = sweep.run(&*db).await.and(earlier.clone());
+        let finished = sweep.run(&*db).await;
         db.intents_fail.store(finished.is_err(), Ordering::Release);
         metrics::cql_interrupted_writes(finished.is_err());
         if let Err(error) = finished {

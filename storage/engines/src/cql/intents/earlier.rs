@@ -6,9 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
-use std::time::Duration;
 
-use zajil_model::time::Timestamp;
 use zajil_storage::{Result, RowWrite};
 
 use super::Columns;
@@ -22,9 +20,6 @@ mod tests;
 use change::{RowIntent, decode};
 
 const BUCKETS: Range<i8> = 0..16;
-
-/// Age above which an intent has no live writer any more, because those stop after 25 s.
-const ABANDONED_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The stored decisions.
 const COMMIT: i8 = 1;
@@ -45,20 +40,13 @@ struct IntentKey {
     begun: Option<i64>,
 }
 
-/// Finishes the intents of dead writers. Returns their number.
-pub(in crate::cql) async fn finish_abandoned(db: &CqlDatabase) -> Result<usize> {
-    finish_older_than(db, ABANDONED_TIMEOUT).await
-}
-
 /// Finishes all intents, whose writers must be dead. Returns whether none is left.
 pub(super) async fn finish_all(db: &CqlDatabase) -> Result<bool> {
-    Ok(finish_older_than(db, Duration::ZERO).await? == 0
-        || finish_older_than(db, Duration::ZERO).await? == 0)
+    Ok(finish_each(db).await? == 0 || finish_each(db).await? == 0)
 }
 
-/// Returns the first error, after all intents have had their turn.
-async fn finish_older_than(db: &CqlDatabase, age: Duration) -> Result<usize> {
-    let now = db.clock.now();
+/// Returns the number of intents, or the first error after all intents have had their turn.
+async fn finish_each(db: &CqlDatabase) -> Result<usize> {
     let (mut count, mut first) = (0, Ok(()));
     for bucket in BUCKETS {
         let keys = read_bucket(db, bucket).await.unwrap_or_else(|error| {
@@ -66,10 +54,8 @@ async fn finish_older_than(db: &CqlDatabase, age: Duration) -> Result<usize> {
             Vec::new()
         });
         for key in keys {
-            if now.since(Timestamp::from_micros(key.begun.unwrap_or(0))) >= age {
-                count += usize::from(key.begun.is_some());
-                first = first.and(finish(db, key).await);
-            }
+            count += usize::from(key.begun.is_some());
+            first = first.and(finish(db, key).await);
         }
     }
     first.map(|()| count)

@@ -97,7 +97,7 @@ pub(super) async fn write_recent(shared: &CqlInner) -> Result<()> {
                 .map(|last| (Arc::clone(&open), last.lsn)),
         );
     }
-    put_entries(shared, &entries).await?;
+    table::put_entries(&shared.db, &entries).await?;
     for (open, last) in ends {
         let recent = &mut open.unindexed.lock().recent;
         recent.retain(|entry| entry.lsn > last);
@@ -157,18 +157,13 @@ pub(super) async fn shorten_gaps(
 /// entries cannot be written, returns one error for each step, and the gaps stay as they are.
 async fn finish_steps(shared: &CqlInner, steps: Vec<Step>) -> Vec<StoreError> {
     let entries = Vec::from_iter(steps.iter().flat_map(|step| &step.entries).copied());
-    if let Err(error) = put_entries(shared, &entries).await {
+    if let Err(error) = table::put_entries(&shared.db, &entries).await {
         return vec![error; steps.len()];
     }
     for step in steps {
         step.open.unindexed.lock().gap.start = step.next;
     }
     Vec::new()
-}
-
-async fn put_entries(shared: &CqlInner, entries: &[IndexEntry]) -> Result<()> {
-    let is_upgraded = shared.is_upgraded.load(Ordering::Acquire);
-    table::put_entries(&shared.db, entries, is_upgraded).await
 }
 
 async fn read_step(open: Arc<OpenShard>) -> Result<Step> {

@@ -1,9 +1,9 @@
 //! Rows of the index of people. They are in the table of the projections, under negative shard
-//! numbers, because earlier versions refuse a keyspace with a newer schema.
+//! numbers.
 //!
 //! The entries of a week are spread over [`BUCKETS`] partitions by the hash of their person. So many
-//! entries share a partition when thousands are written together. Up to version 0.7, each person had
-//! a partition of their own. That form is written until the cluster is upgraded, and always read.
+//! entries share a partition when thousands are written together. Older entries are in a partition
+//! for each person. They expire by themselves, so they are read where they are.
 
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range, RangeInclusive};
@@ -47,7 +47,7 @@ pub(super) struct IndexEntry {
     pub(super) id: MessageId,
     pub(super) lsn: u64,
     /// The timestamp of the row. So an erasure deletes exactly the entries of the messages that it
-    /// hides, also those that are written after it. An erasure by 0.7 covers only its own form.
+    /// hides, also those that are written after it.
     stored_since: Timestamp,
     /// That of the log record, so the entry lives as long as its message can be read.
     ttl: i32,
@@ -101,19 +101,10 @@ pub(super) async fn position(db: &CqlDatabase, shard: Shard) -> Result<u64> {
     Ok(row.and_then(|(value,)| last_number(&value)).unwrap_or(0))
 }
 
-/// Writes entries, by week and bucket if the cluster is upgraded.
-pub(super) async fn put_entries(
-    db: &CqlDatabase,
-    entries: &[IndexEntry],
-    is_upgraded: bool,
-) -> Result<()> {
-    let space_of = |entry: &IndexEntry| match is_upgraded {
-        true => space(entry.person, period_of(entry.id)),
-        false => earlier_space(entry.person),
-    };
-    if is_upgraded {
-        put(db, &week_rows(db, entries)).await?;
-    }
+/// Writes entries by week and bucket.
+pub(super) async fn put_entries(db: &CqlDatabase, entries: &[IndexEntry]) -> Result<()> {
+    put(db, &week_rows(db, entries)).await?;
+    let space_of = |entry: &IndexEntry| space(entry.person, period_of(entry.id));
     let mut placed = Vec::from_iter(entries.iter().map(|entry| (space_of(entry), entry)));
     placed.sort_unstable_by_key(|(space, _)| *space);
     for part in placed.chunks(MAX_REQUEST_ROWS) {

@@ -360,7 +360,6 @@ pub(crate) fn open_cql(keyspace: &str, budgets: Budgets) -> CqlStore {
 #[cfg(feature = "cql")]
 pub(crate) fn open_shared(config: CqlConfig) -> CqlStore {
     let store = CqlStore::open(config).unwrap();
-    store.on_upgraded();
     // The caller may run in a runtime, which cannot block on another one.
     let open = async || {
         for of in 0..4 {

@@ -12,7 +12,6 @@ mod cell_fault;
 mod corrections;
 mod csv;
 mod decoder;
-mod earlier;
 mod error;
 mod excel;
 mod file;

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use zajil_model::problem::Problem;
 
 use crate::decoder::DAMAGED;
-use crate::earlier::SentRowError;
 
 /// A row of a list. The header, blank lines and lines of empty cells are not rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +74,6 @@ impl FlaggedCells {
 /// Reason why a row cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[error("{problem}")]
-#[serde(from = "SentRowError", into = "SentRowError")]
 pub struct RowError {
     /// A phrase that says what is wrong and how to correct it. Its field is the name of a column
     /// or a member, or `row`.

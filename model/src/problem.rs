@@ -20,7 +20,7 @@ use std::fmt::{self, Display};
 use serde::{Deserialize, Serialize};
 
 mod catalogue;
-pub mod earlier;
+mod earlier;
 mod error_code;
 mod stored;
 #[cfg(test)]
@@ -45,8 +45,7 @@ pub struct Problem(Content);
 
 /// What a sentence alone does not tell a program.
 ///
-/// Many rows and requests have a problem as a plain sentence, which is the form that nodes of 0.7
-/// read and write. So the sentence keeps its place, and this is written beside it.
+/// Some stored rows have a problem as a plain sentence, with this beside it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProblemCode {
     pub code: String,
@@ -83,8 +82,8 @@ enum Wording {
 }
 
 impl Problem {
-    /// Restores a problem that was stored or sent. Without a code, it comes from Zajil 0.4 or
-    /// earlier, and its code is [recognised by its sentence](earlier).
+    /// Restores a problem that was stored as a sentence. If no code was stored beside the sentence,
+    /// the code is recognised by its words.
     pub fn received(sentence: impl Into<String>, code: Option<ProblemCode>) -> Self {
         let sentence = sentence.into();
         let code = code.unwrap_or_else(|| earlier::recognise(&sentence));
@@ -123,7 +122,7 @@ impl Problem {
         self.innermost().details()?.value(name)
     }
 
-    /// Returns the code and the values, to be stored or sent beside the sentence.
+    /// Returns the code and the values, to be stored beside the sentence.
     pub fn to_code(&self) -> ProblemCode {
         let details = self.innermost().details();
         let values = details.into_iter().flat_map(|details| &details.values);
@@ -178,14 +177,6 @@ impl Problem {
     pub fn for_instance(self, name: &str) -> Self {
         let sentence = self.to_string().replace(INSTANCE_PLACEHOLDER, name);
         self.rewritten(sentence, self.to_code(), self.error_code())
-    }
-
-    /// Completes a problem that has arrived as a sentence, as [`Self::received`] does.
-    #[must_use]
-    pub fn with_code(&self, code: Option<ProblemCode>) -> Self {
-        let sentence = self.to_string();
-        let code = code.unwrap_or_else(|| earlier::recognise(&sentence));
-        self.rewritten(sentence, code, self.error_code())
     }
 
     fn filled(entry: &'static Entry, values: &[&dyn Display], inner: Option<Self>) -> Self {

@@ -4,53 +4,16 @@ use std::sync::Arc;
 
 use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::{AccountId, BatchId};
-use zajil_model::problem::earlier::{self, FieldSentences};
-use zajil_model::problem::{self, Problem, ProblemCode};
+use zajil_model::problem;
 use zajil_tasks::boxed;
 
-use super::row_conversion::NewRow;
-use super::source::{RowSource, UploadRow};
+use super::source::UploadRow;
 use super::upload::{LocalUpload, UploadProgress, Uploader};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
 
-impl AppendBatchRows {
-    fn new((account, id): (AccountId, BatchId), from: u64, rows: Vec<UploadRow>) -> Self {
-        let problems = rows
-            .iter()
-            .filter_map(|row| row.row.as_ref().err())
-            .flatten();
-        let codes = problems.map(Problem::to_code).collect();
-        let sent = |UploadRow { row, source }| {
-            (
-                row.map_err(|problems| earlier::field_sentences(&problems)),
-                source,
-            )
-        };
-        let (rows, sources) = rows.into_iter().map(sent).unzip();
-        Self {
-            account,
-            id,
-            from,
-            rows,
-            codes,
-            sources,
-        }
-    }
-
-    fn into_rows(self) -> Vec<UploadRow> {
-        let mut codes = self.codes.into_iter();
-        let rows = self
-            .rows
-            .into_iter()
-            .map(|row| row.map_err(|sentences| earlier::row_problems(sentences, &mut codes)));
-        rows.zip(self.sources)
-            .map(|(row, source)| UploadRow { row, source })
-            .collect()
-    }
-}
-
 owner_request!(
-    /// Passes a block of uploaded rows to the owner of their batch.
+    /// Passes a block of uploaded rows to the owner of their batch. Returns `None` if the owner
+    /// is still reading the excluded people, and the request has to be repeated.
     pub struct AppendBatchRows {
         /// Account that must own the batch.
         pub account: AccountId,
@@ -58,12 +21,7 @@ owner_request!(
         /// Number of the first row.
         pub from: u64,
         /// Without rows, the request only returns the progress of the upload.
-        pub rows: Vec<Result<NewRow, FieldSentences>>,
-        /// The code of each sentence in `rows`, in their order.
-        #[serde(default)]
-        pub codes: Vec<ProblemCode>,
-        /// Origin of each row.
-        pub sources: Vec<RowSource>,
+        pub rows: Vec<UploadRow>,
     }
 
     // The owner skips rows that it has already processed.
@@ -71,15 +29,18 @@ owner_request!(
     #[retry(Always)]
     #[traffic(Bulk)]
     #[redirect(Err(BatchError::Moved))]
-    async fn execute(self, batches: &Batches) -> Result<UploadProgress, BatchError> {
+    async fn execute(self, batches: &Batches) -> Result<Option<UploadProgress>, BatchError> {
         let begun = batches.begin_upload(self.account, self.id, self.from);
         let mut upload = begun.await?;
         let excluded = tokio::time::timeout(READ_TIMEOUT, upload.read_excluded()).await;
-        excluded.map_err(|_| earlier::still_reading())??;
+        let Ok(excluded) = excluded else {
+            return Ok(None);
+        };
+        excluded?;
         if self.rows.is_empty() {
-            return Ok(upload.progress());
+            return Ok(Some(upload.progress()));
         }
-        upload.append_rows(self.into_rows()).await
+        upload.append_rows(self.rows).await.map(Some)
     }
 );
 
@@ -104,8 +65,13 @@ impl Batches {
         let progress = match &local {
             Some(local) => local.progress(),
             None => {
-                self.send_rows(AppendBatchRows::new((account, id), from_row, Vec::new()))
-                    .await?
+                let request = AppendBatchRows {
+                    account,
+                    id,
+                    from: from_row,
+                    rows: Vec::new(),
+                };
+                self.send_rows(request).await?
             }
         };
         Ok(Upload {
@@ -121,10 +87,9 @@ impl Batches {
     async fn send_rows(&self, request: AppendBatchRows) -> Result<UploadProgress, BatchError> {
         let (router, shard) = (&self.0.ports.shard_router, request.id.shard());
         loop {
-            match Box::pin(router.execute(shard, request.clone(), self)).await? {
-                // The owner has waited for the excluded people for a while, and wants to be asked again.
-                Err(BatchError::Unavailable(reason)) if earlier::is_still_reading(&reason) => {}
-                answer => return answer,
+            let answer = Box::pin(router.execute(shard, request.clone(), self)).await?;
+            if let Some(progress) = answer? {
+                return Ok(progress);
             }
         }
     }
@@ -199,7 +164,12 @@ impl Upload {
             }
         }
         self.local = None;
-        let request = AppendBatchRows::new((self.account, self.id), self.next, rows);
+        let request = AppendBatchRows {
+            account: self.account,
+            id: self.id,
+            from: self.next,
+            rows,
+        };
         let added = self.batches.send_rows(request).await?;
         (self.progress.progress, self.next) = (added.progress, end);
         self.progress.notes = added.notes;

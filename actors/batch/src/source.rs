@@ -21,7 +21,7 @@ const CONTENT: &str = "content";
 /// Replaces the recipient of a refused row if the row's own text is too long to be stored.
 const LONG_ROW: &str = "text too long: copy this row from your list";
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UploadRow {
     pub row: Result<NewRow, RowErrors>,
     pub source: RowSource,

@@ -14,7 +14,7 @@ use zajil_actors_runtime::Barrier;
 use zajil_actors_runtime::barrier_log::BarrierLog;
 use zajil_actors_runtime::ids::{IdGenerator, ShardClocks};
 use zajil_actors_runtime::metrics::AcceptedMetrics;
-use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
+use zajil_actors_runtime::shard_router::{OwnerError, ShardRouter};
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::cohort::LanguageIndex;
@@ -27,7 +27,7 @@ use zajil_model::instance::{Instance, PauseCause};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::message::refusal::{ChannelError, Failure};
 use zajil_model::people::phone::Country;
-use zajil_model::problem::{self, ErrorCode, Problem, earlier};
+use zajil_model::problem::{self, ErrorCode, Problem};
 use zajil_model::reports::results::ResultCounts;
 use zajil_model::time::{Clock, Day, Timestamp};
 use zajil_storage::{
@@ -46,7 +46,6 @@ pub enum BatchError {
     NotFound,
     /// A field of the request is not valid.
     #[error(transparent)]
-    #[serde(with = "earlier::as_field_and_message")]
     Field(Problem),
     /// The upload does not continue where the last one ended, or another upload is running.
     #[error("the next row is {expected}")]
@@ -61,10 +60,6 @@ pub enum BatchError {
     Outdated,
     /// A retry or a change is not possible now. The problem says why, and what to do.
     #[error("{0}")]
-    #[serde(
-        serialize_with = "earlier::as_sentence",
-        deserialize_with = "earlier::wrong_state"
-    )]
     NotPossible(Problem),
     /// The batch is sealed, finished or cancelled.
     #[error("the campaign takes no more rows")]
@@ -74,16 +69,11 @@ pub enum BatchError {
     Moved,
     /// The batch is overloaded, or the node is stopping.
     #[error("{0}")]
-    #[serde(
-        serialize_with = "earlier::as_sentence",
-        deserialize_with = "earlier::unavailable"
-    )]
     Unavailable(Problem),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// Chooses the case by which the calling node knows the status of its response.
 impl From<Problem> for BatchError {
     fn from(problem: Problem) -> Self {
         match problem.error_code() {
@@ -305,16 +295,5 @@ impl BatchPorts {
     pub(super) fn may_answer(&self, shard: Shard, epoch: Epoch) -> bool {
         let ownership = self.shard_router.ownership();
         ownership.may_answer_for(shard, epoch, self.clock.mono())
-    }
-}
-
-impl CarriesProblem for BatchError {
-    fn problem(&mut self) -> Option<&mut Problem> {
-        match self {
-            Self::Field(problem) | Self::NotPossible(problem) | Self::Unavailable(problem) => {
-                Some(problem)
-            }
-            _ => None,
-        }
     }
 }

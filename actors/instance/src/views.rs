@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_actors_runtime::shard_router::CarriesProblem;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::fault::Fault;
 use zajil_model::instance::first_contacts::FirstContactUsage;
@@ -100,5 +99,3 @@ impl InstanceFigures {
         }
     }
 }
-
-impl CarriesProblem for InstanceView {}

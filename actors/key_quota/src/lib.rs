@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use zajil_actors_runtime::cache::Cache;
 use zajil_actors_runtime::owned_actors::OwnedActors;
-use zajil_actors_runtime::shard_router::{CarriesProblem, ShardRouter};
+use zajil_actors_runtime::shard_router::ShardRouter;
 pub use zajil_model::access::quota::Quota;
 use zajil_model::id::{KeyId, Shard};
 use zajil_model::time::{Clock, Mono, Timestamp};
@@ -174,5 +174,3 @@ impl QuotaHandle {
         Mono::from_nanos(self.used_at.load(Ordering::Relaxed))
     }
 }
-
-impl CarriesProblem for QuotaError {}

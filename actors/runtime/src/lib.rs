@@ -13,7 +13,6 @@ pub mod owned_actors;
 #[cfg(any(test, feature = "test-util"))]
 pub mod paused_clock;
 pub mod read_cache;
-mod response;
 mod results;
 pub mod retry;
 pub mod rows;

@@ -1,7 +1,7 @@
 //! Results and errors that the requests of several features share.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::problem::{self, Problem, earlier};
+use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 
 use super::shard_router::OwnerError;
@@ -37,10 +37,6 @@ impl Barrier {
 pub enum EngineError {
     /// The node is draining, or the owner did not respond in time.
     #[error("{0}")]
-    #[serde(
-        serialize_with = "earlier::as_sentence",
-        deserialize_with = "earlier::unavailable"
-    )]
     Unavailable(Problem),
     /// The owner may have executed the request.
     #[error("the outcome is unknown: the owning node did not respond")]

@@ -27,7 +27,6 @@ pub mod ownership_store;
 mod request;
 pub mod routed_store;
 
-pub use super::response::{CarriesProblem, OwnerResponse};
 pub use crate::owner_request;
 pub use ownership_store::{StoredOwnership, free_shards};
 pub use request::{OwnerRequest, RetryPolicy, Traffic};
@@ -337,7 +336,7 @@ impl ShardRouter {
             RequestOutcome::NotExecuted => OwnerError::Unreachable,
             RequestOutcome::Unknown => OwnerError::Unknown,
         })?;
-        Q::Response::decode(&reply).map_err(|_| OwnerError::Unknown)
+        zajil_msgpack::from_slice(&reply).map_err(|_| OwnerError::Unknown)
     }
 
     /// Like [`Self::call_node`], but returns the encoded response, or the exact error.

@@ -7,10 +7,9 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::RequestId;
 use zajil_model::instance::{CloseReason, Instance};
 use zajil_model::message::{Lane, Message};
-use zajil_model::problem::{self, Problem, earlier};
+use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 
-use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::OwnerError;
 
 /// Maximum time for which the API waits until accepted messages are durable. Commits take far less.
@@ -41,10 +40,6 @@ pub enum AcceptError {
     AccountOverloaded,
     /// The node is overloaded or draining, or the owner cannot be reached.
     #[error("{0}")]
-    #[serde(
-        serialize_with = "earlier::as_sentence",
-        deserialize_with = "earlier::unavailable"
-    )]
     Unavailable(Problem),
     /// The shard has moved, and nothing was accepted.
     #[error("the number is moving to another node")]
@@ -99,15 +94,6 @@ impl From<OwnerError> for AcceptError {
         match error {
             OwnerError::Unreachable => Self::Unavailable(problem::owner_unreachable()),
             OwnerError::Unknown => Self::OutcomeUnknown,
-        }
-    }
-}
-
-impl CarriesProblem for AcceptError {
-    fn problem(&mut self) -> Option<&mut Problem> {
-        match self {
-            Self::Unavailable(reason) => Some(reason),
-            _ => None,
         }
     }
 }

@@ -9,14 +9,13 @@ use zajil_model::channel_templates::{
     ChannelTemplate, ReadCause, TemplateChanges, TemplateReads, carry_history,
 };
 use zajil_model::instance::Instance;
-use zajil_model::problem::Problem;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::ManagementError;
 
 use super::ChannelTemplates;
 use crate::channel_management::ChannelError;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{CarriesProblem, owner_request};
+use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReadError {
@@ -188,14 +187,5 @@ impl ChannelTemplates {
         written?;
         self.tell_batches(instance, &changes);
         applied
-    }
-}
-
-impl CarriesProblem for ReadError {
-    fn problem(&mut self) -> Option<&mut Problem> {
-        match self {
-            Self::Engine(error) => error.problem(),
-            Self::Channel(_) => None,
-        }
     }
 }

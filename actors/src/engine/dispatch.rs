@@ -1,9 +1,8 @@
 //! The table of all requests between nodes, and the code that finds a request by its number.
 //!
-//! A request is declared with `owner_request!`, and needs a line here. New fields of a request need
-//! `#[serde(default)]`, and a request that changes its meaning needs a new number. The table is in
-//! the order of the numbers. Earlier versions have used numbers that are missing now, so a new
-//! request goes to the end, with a number above all others.
+//! A request is declared with `owner_request!`, and needs a line here. The table is in the order of
+//! the numbers, so a new request goes to the end. Nodes with the same format number run beside each
+//! other: until that number is raised, a request keeps its number and its meaning.
 
 use std::future::ready;
 
@@ -12,7 +11,7 @@ use zajil_cluster::link::{Method, Reply};
 use zajil_msgpack::DecodeError;
 
 use super::Engine;
-use crate::runtime::shard_router::{OwnerRequest, OwnerResponse};
+use crate::runtime::shard_router::{OwnerRequest, encode};
 
 macro_rules! requests {
     ($($($path:ident)::+,)*) => {
@@ -127,7 +126,7 @@ where
     match zajil_msgpack::from_slice::<Q>(body) {
         Ok(request) => {
             let owner = <Engine as AsRef<Q::Owner>>::as_ref(engine);
-            Box::pin(async move { Reply::Ok(request.execute(owner).await.encode()) })
+            Box::pin(async move { Reply::Ok(encode(&request.execute(owner).await)) })
         }
         Err(error) => undecodable(&error),
     }

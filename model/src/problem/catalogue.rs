@@ -34,14 +34,6 @@ pub fn words(code: &str) -> Option<&'static Words> {
     WORDS.get(index.ok()?)
 }
 
-/// Returns the problem with exactly this sentence, which has no values.
-pub(super) fn find(sentence: &str, error_code: ErrorCode) -> Option<Problem> {
-    let entry = ENTRIES
-        .iter()
-        .find(|entry| entry.error_code == error_code && entry.sentence.0 == [(sentence, "")])?;
-    Some(Problem(Content::Plain(entry)))
-}
-
 impl Text {
     /// Writes the text with its values. A value is never searched for further names.
     pub fn fill(&self, value: impl Fn(&str) -> Option<String>) -> String {

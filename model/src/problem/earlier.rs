@@ -1,4 +1,4 @@
-//! Problems in the form of Zajil 0.4, which stored and sent only their sentences.
+//! Problems in the form of Zajil 0.4, which stored only their sentences.
 //!
 //! This is the only place that finds the meaning of a sentence by its words. The patterns in
 //! `earlier.txt` describe what 0.4 wrote, so they never change. Whatever this version writes has a
@@ -8,14 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use super::{ErrorCode, Problem, ProblemCode, catalogue, code};
-
-/// The owner of a batch answers an upload with this sentence while it reads the excluded people.
-/// A node of 0.4 repeats its request only if it gets exactly these words, so they are not in the
-/// catalogue. No client ever sees them.
-const STILL_READING: &str = "the excluded people are being read";
+use super::{ProblemCode, code};
 
 /// A sentence can repeat the input of a client, so only this many of its bytes are searched.
 const MAX_SEARCHED: usize = 4_096;
@@ -24,80 +17,6 @@ static PATTERNS: LazyLock<Vec<Pattern>> = LazyLock::new(|| {
     let lines = include_str!("earlier.txt").lines();
     lines.filter_map(Pattern::read).collect()
 });
-
-/// The problems of a row as 0.4 stores and sends them: the path of a field, and its sentences.
-pub type FieldSentences = Vec<(String, Vec<String>)>;
-
-/// Asks the sender of an upload to repeat its request.
-pub fn still_reading() -> Problem {
-    uncoded(STILL_READING.to_owned(), ErrorCode::Unavailable)
-}
-
-pub fn is_still_reading(problem: &Problem) -> bool {
-    problem.to_string() == STILL_READING
-}
-
-/// Returns the sentences of a row's problems. Their codes are written beside them, in this order.
-pub fn field_sentences(problems: &[Problem]) -> FieldSentences {
-    let entry = |problem: &Problem| {
-        let field = problem.field().unwrap_or_default();
-        (field.to_owned(), vec![problem.to_string()])
-    };
-    problems.iter().map(entry).collect()
-}
-
-/// Restores the problems of a row, and takes one code for each. `codes` is empty if 0.4 wrote it.
-pub fn row_problems(
-    sentences: FieldSentences,
-    codes: &mut impl Iterator<Item = ProblemCode>,
-) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for (field, sentences) in sentences {
-        let restore = |sentence| Problem::received(sentence, codes.next()).at(&field);
-        problems.extend(sentences.into_iter().map(restore));
-    }
-    problems
-}
-
-/// For `#[serde(serialize_with)]`: writes a problem where 0.4 expects a sentence.
-pub fn as_sentence<S: Serializer>(problem: &Problem, to: S) -> Result<S::Ok, S::Error> {
-    to.collect_str(problem)
-}
-
-/// For `#[serde(deserialize_with)]`: reads the reason why something is unavailable. It gets its code
-/// if the catalogue has exactly this sentence. Otherwise, the caller adds the code with
-/// [`Problem::with_code`].
-pub fn unavailable<'de, D: Deserializer<'de>>(from: D) -> Result<Problem, D::Error> {
-    let (sentence, kind) = (String::deserialize(from)?, ErrorCode::Unavailable);
-    Ok(catalogue::find(&sentence, kind).unwrap_or_else(|| uncoded(sentence, kind)))
-}
-
-/// Like [`unavailable`], for the reason why something is not possible in the current state.
-pub fn wrong_state<'de, D: Deserializer<'de>>(from: D) -> Result<Problem, D::Error> {
-    Ok(uncoded(String::deserialize(from)?, ErrorCode::WrongState))
-}
-
-/// For `#[serde(with)]`: the problem of a field, where 0.4 expects a `field` and a `message`.
-pub mod as_field_and_message {
-    use super::{Deserialize, Deserializer, ErrorCode, Problem, Serialize, Serializer, uncoded};
-
-    #[derive(Serialize, Deserialize)]
-    struct FieldAndMessage {
-        field: String,
-        message: String,
-    }
-
-    pub fn serialize<S: Serializer>(problem: &Problem, to: S) -> Result<S::Ok, S::Error> {
-        let field = problem.field().unwrap_or_default().to_owned();
-        let message = problem.to_string();
-        FieldAndMessage { field, message }.serialize(to)
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Problem, D::Error> {
-        let FieldAndMessage { field, message } = FieldAndMessage::deserialize(from)?;
-        Ok(uncoded(message, ErrorCode::Validation).at(field))
-    }
-}
 
 /// Finds the code and the values of a sentence of 0.4. The code is `other` if no pattern fits.
 pub(super) fn recognise(sentence: &str) -> ProblemCode {
@@ -108,10 +27,6 @@ pub(super) fn recognise(sentence: &str) -> ProblemCode {
         .filter_map(|pattern| pattern.find(searched, &lower));
     let best = found.min_by_key(|found| (found.start, Reverse(found.fixed_bytes)));
     best.map_or_else(other, |found| found.code)
-}
-
-fn uncoded(sentence: String, error_code: ErrorCode) -> Problem {
-    Problem::written(sentence, other(), error_code)
 }
 
 fn other() -> ProblemCode {

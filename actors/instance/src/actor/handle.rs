@@ -13,7 +13,6 @@ use std::time::Duration;
 use parking_lot::{Mutex, RwLock};
 use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
-use zajil_actors_runtime::shard_router::CarriesProblem;
 use zajil_actors_runtime::timer::Wake;
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::fault::Fault;
@@ -348,8 +347,6 @@ impl Wake for InstanceHandle {
         self.send(InstanceMsg::Due);
     }
 }
-
-impl CarriesProblem for SessionStatus {}
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::EngineError;
-use zajil_actors_runtime::shard_router::{CarriesProblem, owner_request};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::lifecycle::{MessageEvent, Status};
 use zajil_model::problem::{self, Problem};
@@ -165,14 +165,5 @@ impl Instances {
             .part_state(batch, record.chunk.instance)
             .await?;
         Ok(part.is_some_and(|part| part.rules.unconfirmed.is_some()))
-    }
-}
-
-impl CarriesProblem for CancelError {
-    fn problem(&mut self) -> Option<&mut Problem> {
-        match self {
-            Self::Engine(error) => error.problem(),
-            _ => None,
-        }
     }
 }

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::EngineError;
-use zajil_actors_runtime::shard_router::{CarriesProblem, owner_request};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::instance::{CloseReason, Instance, SessionState};
-use zajil_model::problem::Problem;
 use zajil_tasks::boxed;
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall};
 
@@ -66,14 +65,5 @@ impl Instances {
         let request = CallDevice(Arc::clone(instance), call);
         let answer = self.ask_owner(instance.id, request);
         answer.await.map_err(EngineError::from)?
-    }
-}
-
-impl CarriesProblem for DeviceCallError {
-    fn problem(&mut self) -> Option<&mut Problem> {
-        match self {
-            Self::Engine(error) => error.problem(),
-            _ => None,
-        }
     }
 }

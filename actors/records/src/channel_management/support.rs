@@ -1,7 +1,7 @@
 //! Checks that all nodes support a channel, before an instance of this channel is created.
 
 use serde::{Deserialize, Serialize};
-use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, READ_TIMEOUT, owner_request};
+use zajil_actors_runtime::shard_router::{OwnerError, READ_TIMEOUT, owner_request};
 use zajil_model::cluster::barrier::Confirmations;
 use zajil_model::cluster::lease::NodeId;
 use zajil_model::instance::{TransportKind, TransportSettings};
@@ -102,8 +102,6 @@ fn check_response(
     }
     Ok(())
 }
-
-impl CarriesProblem for Support {}
 
 #[cfg(test)]
 mod tests {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use zajil_cluster::link::{Call, Header, Method};
 use zajil_msgpack::DecodeError;
 
-use super::{OwnerRequest, OwnerResponse, RetryPolicy, Traffic, encode};
+use super::{OwnerRequest, RetryPolicy, Traffic, encode};
 
 pub(super) trait Exchange: Send {
     fn rules(&self) -> Rules;
@@ -67,7 +67,7 @@ impl<Q: OwnerRequest> Exchange for TypedExchange<'_, Q> {
     }
 
     fn receive(&mut self, reply: &[u8]) -> Result<bool, DecodeError> {
-        let response = Q::Response::decode(reply)?;
+        let response = zajil_msgpack::from_slice(reply)?;
         if !Q::is_redirect(&response) {
             self.response = Some(response);
         }

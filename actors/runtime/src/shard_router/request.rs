@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zajil_cluster::link::{Method, TrafficClass};
 
-use super::{CALL_TIMEOUT, OwnerResponse};
+use super::CALL_TIMEOUT;
 
 /// Maximum size of a request on the connection for short requests. Larger requests would delay the
 /// others there.
@@ -83,7 +83,7 @@ pub trait OwnerRequest: Clone + Serialize + DeserializeOwned + Send + Sync {
     const REDIRECT: Option<fn(&Self::Response) -> bool> = None;
     /// The part of the engine that executes the request.
     type Owner: Sync;
-    type Response: OwnerResponse;
+    type Response: Serialize + DeserializeOwned + Send;
 
     /// Executes the request on the called node.
     fn execute(self, owner: &Self::Owner) -> impl Future<Output = Self::Response> + Send;

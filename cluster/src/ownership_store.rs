@@ -44,9 +44,8 @@ pub trait OwnershipStore: Send + Sync + fmt::Debug {
     /// The store did not confirm that the node was written.
     async fn add_member(&self, member: Member) -> Result<(), OwnershipStoreError>;
 
-    /// Reads the rows of some whole groups. For a group that is not merged yet, returns the rows of
-    /// its singles. A row that is not stored has the default value. This read is not serial, so it
-    /// may miss a change in progress.
+    /// Reads the rows of some groups. A row that is not stored has the default value. This read is
+    /// not serial, so it may miss a change in progress.
     ///
     /// # Errors
     /// The store did not respond.
@@ -67,15 +66,6 @@ pub trait OwnershipStore: Send + Sync + fmt::Debug {
         &self,
         group: ShardGroup,
         before: Option<ShardRow>,
-        after: ShardRow,
-    ) -> CasResult<ShardRow>;
-
-    /// Creates the row of a whole group if its singles still have these rows, in the order of their
-    /// shards. The same atomic write retires the singles, so that no node can acquire them again.
-    async fn merge(
-        &self,
-        group: ShardGroup,
-        singles: Vec<ShardRow>,
         after: ShardRow,
     ) -> CasResult<ShardRow>;
 

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::cluster::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::cluster::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTERVAL};
-use zajil_model::cluster::placement::merge::{retired_row, singles_of};
-use zajil_model::cluster::shard_group::{GROUP_SHARDS, ShardGroup};
-use zajil_model::id::{Epoch, Shard};
+use zajil_model::cluster::shard_group::ShardGroup;
+use zajil_model::id::Epoch;
 use zajil_model::time::clock_watch::ClockRecord;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{OwnLease, RowWrite, Store, StoreError, Table, WriteResult};
-use zajil_tasks::{boxed, try_join_all};
+use zajil_tasks::boxed;
 
-use crate::rows::{Kept, Personal, ScannedRow, TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable};
+
+pub mod earlier;
 
 pub const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
     Table::Members,
@@ -49,16 +50,8 @@ pub const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
     Personal::No,
 );
 
-/// Owners of singles, by the number of their whole group.
-pub const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
-    Table::ShardOwners,
-    "owner of a shard",
-    Kept::Forever("a cluster has few rows, which are replaced"),
-    Personal::No,
-);
-
-/// Owners of whole groups. Each has its own partition, so the writes of a takeover do not obstruct
-/// each other. The row follows those of the group's singles, so that one write can merge them.
+/// Owners of groups. Each has its own partition, so the writes of a takeover do not obstruct each
+/// other.
 pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
     Table::ShardOwners,
     "owner of a group of shards",
@@ -66,10 +59,6 @@ pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
     Personal::No,
 )
 .named("group");
-
-/// End of the stored name of a cluster that has had whole groups from its start. It is part of the
-/// name, so that one write decides between whole groups and singles. Do not change the stored text.
-const GROUPS_ONLY: &str = " (version 0.6 or later)";
 
 /// Maximum number of members that are read: more than a cluster has.
 const MAX_MEMBERS: usize = 1_000;
@@ -92,11 +81,10 @@ impl StoredOwnership {
     #[boxed]
     pub async fn cluster(&self, first: &str) -> Result<String, OwnershipStoreError> {
         let row = CLUSTER.row((), ());
-        let first = format!("{first}{GROUPS_ONLY}");
         let name = self
-            .read_or_set("read the name of the cluster", &row, &first)
+            .read_or_set("read the name of the cluster", &row, first)
             .await?;
-        Ok(name.strip_suffix(GROUPS_ONLY).unwrap_or(&name).to_owned())
+        Ok(earlier::plain_name(&name).to_owned())
     }
 
     /// Returns the fingerprint of the authority that signed the certificates of the cluster. The
@@ -194,74 +182,12 @@ impl StoredOwnership {
         before: Option<T>,
         after: T,
     ) -> CasResult<T> {
-        self.write(action, row, vec![replace(row, before, &after)])
-            .await
-    }
-
-    /// Writes rows that have the format of `row`, if all their conditions hold.
-    async fn write<T>(
-        &self,
-        action: &'static str,
-        row: &TypedRow<T>,
-        writes: Vec<RowWrite>,
-    ) -> CasResult<T> {
-        let written = self.store.write(writes).await;
+        let written = self.store.write(vec![replace(row, before, &after)]).await;
         let result = written.and_then(|written| match written {
             WriteResult::Applied => Ok(CasResult::Applied),
             WriteResult::Conflict { current, .. } => row.decode(&current).map(CasResult::Conflict),
         });
         result.unwrap_or_else(|error| CasResult::Unknown(failed(action, &error)))
-    }
-
-    /// Takes two requests once all groups are whole, and one more for each other group.
-    async fn read_owners(
-        &self,
-        groups: Vec<ShardGroup>,
-    ) -> Result<Vec<(ShardGroup, ShardRow)>, StoreError> {
-        let just_before = |group: &ShardGroup| {
-            let mut key = owner_row(*group).key;
-            key.sort.pop();
-            key
-        };
-        let starts = groups.iter().map(just_before).collect();
-        let found = self.store.rows_behind(starts, 1).await?;
-        let (mut owners, mut missing) = (Vec::new(), Vec::new());
-        for (group, rows) in groups.into_iter().zip(found) {
-            match rows.first() {
-                Some(row) => owners.push((group, GROUP_OWNERS.decode(&row.value)?)),
-                None => missing.push(group),
-            }
-        }
-        if !missing.is_empty() {
-            let name = CLUSTER.row((), ()).get(&*self.store).await?;
-            let is_new = name.is_none_or(|name| name.ends_with(GROUPS_ONLY));
-            let read = |group| self.read_partition(group, is_new);
-            let reads = Vec::from_iter(missing.into_iter().map(read));
-            owners.extend(try_join_all(reads).await?.into_iter().flatten());
-        }
-        Ok(owners)
-    }
-
-    /// Reads the singles of a group, or the row of the group if it has got one in the meantime.
-    async fn read_partition(
-        &self,
-        group: ShardGroup,
-        is_new: bool,
-    ) -> Result<Vec<(ShardGroup, ShardRow)>, StoreError> {
-        let (mut scan, limit) = (OWNERS.scan(group.number()), usize::from(GROUP_SHARDS) + 1);
-        let rows = scan.next(&*self.store, limit).await?.unwrap_or_default();
-        let find = |group| {
-            let key = owner_row(group).key;
-            rows.iter().find(|row| row.raw.key == key)
-        };
-        let decode = |group| {
-            let row = find(group).map(ScannedRow::value).transpose();
-            row.map(|row| (group, row.unwrap_or_default()))
-        };
-        if find(group).is_some() || (is_new && rows.is_empty()) {
-            return Ok(vec![decode(group)?]);
-        }
-        singles_of(group).map(decode).collect()
     }
 }
 
@@ -297,11 +223,26 @@ fn failed(action: &'static str, error: &StoreError) -> OwnershipStoreError {
 }
 
 fn owner_row(group: ShardGroup) -> TypedRow<ShardRow> {
-    if group.is_single() {
-        OWNERS.row(group.number(), group.first())
-    } else {
-        GROUP_OWNERS.row(group.number(), ())
+    GROUP_OWNERS.row(group.number(), ())
+}
+
+/// Reads the rows of these groups with one request, which is not serial.
+async fn read_owners(
+    store: &dyn Store,
+    groups: Vec<ShardGroup>,
+) -> Result<Vec<(ShardGroup, ShardRow)>, StoreError> {
+    let just_before = |group: &ShardGroup| {
+        let mut key = owner_row(*group).key;
+        key.sort.pop();
+        key
+    };
+    let starts = groups.iter().map(just_before).collect();
+    let mut owners = Vec::with_capacity(groups.len());
+    for (group, rows) in groups.into_iter().zip(store.rows_behind(starts, 1).await?) {
+        let row = rows.first().map(|row| GROUP_OWNERS.decode(&row.value));
+        owners.push((group, row.transpose()?.unwrap_or_default()));
     }
+    Ok(owners)
 }
 
 fn replace<T>(row: &TypedRow<T>, before: Option<T>, after: &T) -> RowWrite {
@@ -345,7 +286,7 @@ impl OwnershipStore for StoredOwnership {
         &self,
         groups: Vec<ShardGroup>,
     ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError> {
-        let owners = self.read_owners(groups).await;
+        let owners = read_owners(&*self.store, groups).await;
         owners.map_err(|error| failed("read the owners of the shards", &error))
     }
 
@@ -365,21 +306,6 @@ impl OwnershipStore for StoredOwnership {
             .await
     }
 
-    async fn merge(
-        &self,
-        group: ShardGroup,
-        singles: Vec<ShardRow>,
-        after: ShardRow,
-    ) -> CasResult<ShardRow> {
-        let whole = owner_row(group);
-        let mut writes = vec![whole.insert(&after)];
-        for (single, row) in singles_of(group).zip(singles) {
-            writes.push(replace(&owner_row(single), Some(row), &retired_row(&row)));
-        }
-        self.write("merge shards into a group", &whole, writes)
-            .await
-    }
-
     async fn clock(&self) -> Result<Timestamp, OwnershipStoreError> {
         let time = self.store.clock().await;
         let time = time.map_err(|error| failed("read the clock of the store", &error))?;
@@ -390,6 +316,7 @@ impl OwnershipStore for StoredOwnership {
 #[cfg(test)]
 mod tests {
     use zajil_model::cluster::placement::reach::{Reach, Role};
+    use zajil_model::id::Shard;
 
     use super::*;
     use crate::rows::testing::{ONE, assert_key};
@@ -445,7 +372,5 @@ mod tests {
         let shard = Shard::new(258).unwrap();
         let group = owner_row(ShardGroup::of(shard)).key;
         assert_key(&group, Table::ShardOwners, &[&[0, 16]], &[b"group"]);
-        let owner = owner_row(ShardGroup::single(shard)).key;
-        assert_key(&owner, Table::ShardOwners, &[&[0, 16]], &[&[1, 2]]);
     }
 }

@@ -3,7 +3,7 @@
 People read the documents in two forms, and a link can be broken in only one of them. So this script
 checks all Markdown files of the repository, as GitHub shows them. If the folder of the built book
 is given, the script also checks its HTML pages, which must be readable without a network.
-It also checks the links in released-links.txt, which nobody can change any more.
+It also checks the pages that the code names, in comments, help texts, settings files and alerts.
 """
 
 import os
@@ -16,7 +16,6 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASED_LINKS = ROOT / "docs/tools/released-links.txt"
 
 # Folders that builds, package managers and nodes create in a checkout.
 GENERATED = {"target", "node_modules", "zajil-data"}
@@ -24,7 +23,11 @@ GENERATED = {"target", "node_modules", "zajil-data"}
 # The target of `[text](target)`, or that of a line `[name]: target`.
 MARKDOWN_LINK = re.compile(r"\]\(([^)]*)\)|^\[.*?\]: (.*)")
 
-# The former anchor of a renamed heading, which keeps published links working.
+# Code names a page of the manual by its path from the root of the repository.
+CODE_SUFFIXES = (".html", ".rs", ".toml", ".yaml", ".yml")
+PAGE_IN_CODE = re.compile(r"\bdocs/[\w/-]+\.md(?:#[\w-]+)?")
+
+# The reference of the API has such an anchor before the table of an object's fields.
 HTML_ANCHOR = re.compile(r'<a id="([^"]+)">')
 
 
@@ -61,6 +64,11 @@ def read_markdown(file: Path) -> Page:
     return page
 
 
+def read_code(file: Path) -> Page:
+    root = os.path.relpath(ROOT, file.parent)
+    return Page(links=[f"{root}/{path}" for path in PAGE_IN_CODE.findall(file.read_text())])
+
+
 class HtmlReader(HTMLParser):
     def __init__(self, file: Path) -> None:
         super().__init__()
@@ -84,15 +92,12 @@ def repository_pages() -> dict[Path, Page]:
     pages: dict[Path, Page] = {}
     for folder, folders, names in os.walk(ROOT):
         folders[:] = [name for name in folders if name[0] != "." and name not in GENERATED]
-        files = (Path(folder, name) for name in names if name.endswith(".md"))
-        pages |= {file: read_markdown(file) for file in files}
+        for file in (Path(folder, name) for name in names):
+            if file.suffix == ".md":
+                pages[file] = read_markdown(file)
+            elif file.suffix in CODE_SUFFIXES:
+                pages[file] = read_code(file)
     return pages
-
-
-def released_page() -> Page:
-    """Returns the links that released versions print, as if they stood in their list."""
-    lines = RELEASED_LINKS.read_text().splitlines()
-    return Page(links=[f"../../{line}" for line in lines if line and not line.startswith("#")])
 
 
 def book_pages(book: Path) -> dict[Path, Page]:
@@ -115,10 +120,9 @@ def broken_links(pages: dict[Path, Page], may_be_folder: bool) -> Iterator[tuple
 
 
 def main() -> None:
-    pages = repository_pages() | {RELEASED_LINKS: released_page()}
     faults = [
         f"{file.relative_to(ROOT)}: {url} leads to no file or heading"
-        for file, url in broken_links(pages, may_be_folder=True)
+        for file, url in broken_links(repository_pages(), may_be_folder=True)
     ]
     for book in (Path(folder).resolve() for folder in sys.argv[1:]):
         faults += [

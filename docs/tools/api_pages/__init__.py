@@ -21,7 +21,7 @@ from tables import ROOT, Mismatch, table
 
 from .groups import Api, Group, groups
 from .page import Notes, Page, route_rows
-from .schemas import Json, former_name
+from .schemas import Json
 
 INDEX = ROOT / "docs/reference/fields.md"
 FOLDER = ROOT / "docs/reference/api"
@@ -61,35 +61,20 @@ def document(url: str, name: str) -> Json:
 
 
 def route_index(apis: list[Api], pages: list[Page]) -> Iterator[str]:
-    """In version 0.6, fields.md had all routes and objects. The index keeps their anchors."""
-    anchors: set[str] = set()
-
-    def anchor(name: str) -> str:
-        is_new = name not in anchors
-        anchors.add(name)
-        return f'<a id="{name}"></a>' if is_new else ""
-
     for api in apis:
         yield f"## {api.heading}"
         yield api.text
         for group in (page.group for page in pages if page.group.api is api):
             link = f"api/{group.file_name}"
-            yield anchor(f"routes-{group.slug}")
             yield f"### [{group.title}]({link})"
-            rows = zip(group.routes, route_rows(group, link))
-            yield table(
-                ["route", "purpose", api.access],
-                ([anchor(route.anchor) + first, *rest] for route, (first, *rest) in rows),
-            )
+            yield table(["route", "purpose", api.access], route_rows(group, link))
 
 
 def object_index(pages: list[Page]) -> str:
     entries: dict[str, list[str]] = {}
     for page in pages:
         for name in page.shown:
-            names = {name, former_name(name, page.known)}
-            anchors = "".join(f'<a id="{one.lower()}"></a>' for one in sorted(names))
-            link = f"{anchors}[{name}](api/{page.group.file_name}#{name.lower()})"
+            link = f"[{name}](api/{page.group.file_name}#{name.lower()})"
             entries.setdefault(name, [link, page.group.title])
     return table(["object", "group of routes"], (entries[name] for name in sorted(entries)))
 

@@ -9,8 +9,8 @@ from tables import Row, table
 
 from .example import curl
 from .groups import Group, Route
-from .schemas import Json, former_name, is_envelope, is_page, limits, markdown, name_of
-from .schemas import object_parts, payload, type_of
+from .schemas import Json, is_envelope, is_page, limits, markdown, name_of, object_parts
+from .schemas import payload, type_of
 
 COLUMNS = ["type", "description"]
 WIDTH = 100
@@ -137,7 +137,7 @@ class Page:
         values = ", ".join(f"`{value}`" for value in schema.get("enum", []))
         if "oneOf" in schema:
             values = type_of(schema, self.link)
-        note = self.notes.about(former_name(name, self.known))
+        note = self.notes.about(name)
         return f"{schema.get('description', '')} {values and f'One of {values}.'} {note}"
 
     def fields(self, name: str, schema: Json) -> str:
@@ -153,7 +153,7 @@ class Page:
         for name, one in sorted(
             own.get("properties", {}).items(), key=lambda field: field[0] not in required
         ):
-            yield self.row(former_name(owner, self.known), prefix + name, one, name in required)
+            yield self.row(owner, prefix + name, one, name in required)
             yield from self.rows(owner, f"{prefix}{name}.", object_parts(one)[1])
 
     def row(self, owner: str, name: str, schema: Json, is_required: bool) -> Row:

@@ -39,10 +39,6 @@ def name_of(schema: Json) -> str:
     return str(schema.get("$ref", "")).split("/")[-1]
 
 
-def former_name(name: str, known: Json) -> str:
-    return str(known.get(name, {}).get("x-former-name", name))
-
-
 def payload(schema: Json, known: Json) -> Json:
     """Returns the schema of a body without its envelopes, or that of the entries of its list."""
     if name_of(schema) and is_envelope(known[name_of(schema)]):

@@ -7,7 +7,6 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use zajil_cluster::{Cluster, Ownership};
 pub use zajil_cluster::{ClusterStatus, CutStatus, PeerStatus, Problem, ShardsStatus};
-use zajil_model::cluster::upgrade::AwaitedNode;
 use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 pub use zajil_storage::query::{Breakdown, Figures, Origin};
@@ -31,17 +30,14 @@ use features::Features;
 mod barriers;
 mod carry_over;
 pub mod dispatch;
-mod earlier;
 mod features;
 mod retention;
 mod server;
 pub(crate) mod shards;
 mod start;
 pub mod tables;
-pub(crate) mod upgrade;
 
 pub use server::OwnerRequestServer;
-pub use upgrade::{FORMAT_7, JoinError};
 
 #[derive(Debug)]
 pub struct EnginePorts {
@@ -115,8 +111,6 @@ impl Engine {
                 &engine,
                 Self::read_shared_settings,
             );
-            let node = Arc::clone(&engine.0.node);
-            engine.duties().spawn(node.await_upgrade());
             let read_apps = async |engine: Self| {
                 engine.directory().read_all_apps().await?;
                 Ok(Round::Done)
@@ -126,6 +120,10 @@ impl Engine {
         }
         engine.instances().record_uptime();
         Ok(engine)
+    }
+
+    pub(crate) fn store(&self) -> &Arc<dyn Store> {
+        &self.0.node.store
     }
 
     pub fn rows(&self) -> &dyn RowStore {
@@ -151,18 +149,6 @@ impl Engine {
 
     pub fn ownership(&self) -> &Ownership {
         &self.0.node.ownership
-    }
-
-    /// Whether all nodes read the newest stored format, so that none runs the previous version.
-    #[zajil_tasks::boxed]
-    pub async fn is_upgraded(&self) -> bool {
-        self.0.node.is_upgraded().await
-    }
-
-    /// Returns the nodes for which the cluster waits before it [is upgraded](Self::is_upgraded).
-    #[boxed]
-    pub async fn upgrade_awaits(&self) -> Result<Vec<AwaitedNode>, StoreError> {
-        self.0.node.upgrade_awaits().await
     }
 
     pub fn clock(&self) -> &Arc<dyn Clock> {
@@ -243,12 +229,11 @@ impl Engine {
     }
 
     /// Reads the settings that other nodes may have changed: the hold after a restore, the
-    /// marketing caps, what possible opt-outs stop, and the end of an upgrade.
+    /// marketing caps, and what possible opt-outs stop.
     async fn read_shared_settings(self) -> Result<Round, DutyError> {
         self.instances().check_hold().await;
         let caps = self.marketing_caps().read_settings().await;
         self.opt_outs().read_choices(self.directory()).await;
-        self.0.node.recall_upgrade().await?;
         caps?;
         Ok(Round::Done)
     }

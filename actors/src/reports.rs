@@ -101,7 +101,7 @@ impl Reports {
     #[boxed]
     pub async fn sent(&self, query: &PeriodQuery) -> Result<SentTotals, StoreError> {
         let mut totals = self.count(query, Calendar::Sent).await?;
-        // Only rows that were copied by acceptance, and nodes of 0.7, have such messages.
+        // Only rows that were copied by acceptance have such messages.
         for (origin, count) in totals.breakdown.take_unsettled() {
             totals.waiting.entry(origin).or_insert(count);
         }

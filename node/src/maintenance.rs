@@ -1,4 +1,4 @@
-//! Periodic duties of a node: metrics, retention, deletions, and the conversion of earlier data.
+//! Periodic duties of a node: metrics, retention and deletions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::BatchError;
 use zajil_actors::engine::Engine;
+use zajil_actors::migration;
 use zajil_actors::runtime::duties::{DutyError, Round};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{Store, StoreError};
@@ -32,13 +33,6 @@ const SWEEP_INTERVAL: Duration = Duration::from_hours(6);
 /// Interval between checks for a jump of the clock, so that the warning comes soon. Retention also
 /// checks before each run.
 const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
-
-/// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
-const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
-
-/// Interval between checks whether all nodes are upgraded. What waits for that begins this much
-/// later at most.
-const UPGRADE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Interval at which interrupted searches of earlier replies are repeated. Finding them is one read.
 const SEARCHES_INTERVAL: Duration = Duration::from_secs(60);
@@ -99,14 +93,7 @@ pub fn start(
         &(),
         collect_metrics,
     );
-    duties.every("upgrade_check", UPGRADE_INTERVAL, engine, check_upgrade);
-    duties.every(
-        "earlier_data",
-        CONVERT_INTERVAL,
-        engine,
-        convert_earlier_data,
-    );
-    duties.every("contact_index", CONVERT_INTERVAL, engine, recount_contacts);
+    migration::while_serving(engine, &duties);
     duties.every("reply_search", SEARCHES_INTERVAL, engine, resume_searches);
     duties.every("erasure_search", ERASURES_INTERVAL, engine, resume_erasures);
     duties.every(
@@ -135,27 +122,6 @@ pub fn start(
 async fn collect_metrics((): ()) -> Result<Round, DutyError> {
     telemetry::collect_process();
     Ok(Round::Done)
-}
-
-async fn check_upgrade(engine: Engine) -> Result<Round, DutyError> {
-    Ok(until_complete(engine.upgrade_awaits().await?.is_empty()))
-}
-
-async fn convert_earlier_data(engine: Engine) -> Result<Round, DutyError> {
-    Ok(until_complete(engine.convert_earlier_data().await?))
-}
-
-async fn recount_contacts(engine: Engine) -> Result<Round, DutyError> {
-    Ok(until_complete(engine.recount_contacts().await?))
-}
-
-/// A conversion that is not complete waits for other nodes, or for disk space.
-const fn until_complete(is_complete: bool) -> Round {
-    if is_complete {
-        Round::Last
-    } else {
-        Round::Skipped
-    }
 }
 
 async fn resume_searches(engine: Engine) -> Result<Round, DutyError> {
@@ -190,10 +156,6 @@ async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
         node.clock.share(&*node.store).await;
     }
     let Some(now) = node.retention_time("messages") else {
-        // A carry-over may still bring the totals of these days.
-        if !node.engine.is_held() {
-            node.engine.reports().keep_earlier_totals().await?;
-        }
         return Ok(Round::Skipped);
     };
     let oldest_kept = now - node.retention;

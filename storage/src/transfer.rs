@@ -41,8 +41,8 @@ pub fn held_row_key() -> RowKey {
     meta("restored")
 }
 
-/// Returns the key of the row with the time of the backup from which a held store comes. Backups of
-/// version 0.2 lack it.
+/// Returns the key of the row with the time of the backup from which a held store comes. Early
+/// backups lack it.
 pub fn backup_time_row_key() -> RowKey {
     meta("backup_time")
 }
@@ -90,10 +90,6 @@ pub const STORE: &str = "store";
 /// Prefix of the partitions with the shards of an account's change feed. A single node does not
 /// keep them up to date, so a cluster finds them again after an import.
 pub const FEED_SHARDS: &str = "feed_shards";
-
-/// Prefix of the partitions which say that contacts are no longer written with conditions. An
-/// import writes them so again, and must therefore not bring these marks along.
-pub const CONTACT_WRITER: &str = "appends_contacts";
 
 /// Maximum number of rows of a partition in one write.
 const ROWS: usize = 64;

@@ -15,7 +15,7 @@ use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, Inherited, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
 use zajil_model::id::BatchId;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::BatchText;
@@ -54,11 +54,7 @@ impl Batches {
 impl BatchAttempts<'_> {
     #[boxed]
     pub async fn relatives(&self, record: &BatchRecord) -> Result<Relatives, BatchError> {
-        // Only an ended batch has retries.
-        if record.life().state.is_ended() && !self.has_converted_attempts().await? {
-            Box::pin(self.link_earlier(std::slice::from_ref(record))).await?;
-        }
-        Ok(self.stored_relatives(record.id).await?)
+        Ok(stored_relatives(self.batches.store(), record.id).await?)
     }
 
     /// Links a batch to those sources of its audience of which it is an attempt.
@@ -77,7 +73,7 @@ impl BatchAttempts<'_> {
                 // Otherwise a newsletter that is a copy of the last one would have all earlier ones
                 // as its ancestors.
                 let inherits = rows.outcome.is_unsent() || source.retry_of.is_some();
-                self.link(&attempt, source.id, inherits).await?;
+                link(self.batches.store(), &attempt, source.id, inherits).await?;
             }
         }
         Ok(())
@@ -118,55 +114,55 @@ impl BatchAttempts<'_> {
         }
         Ok(inherited)
     }
+}
 
-    /// Lists an attempt with its source, and if it `inherits` them, with the ancestors of the source.
-    /// An attempt gets rows only after this, so an interrupted request repeats it.
-    pub(super) async fn link(
-        &self,
-        attempt: &Attempt,
-        source: BatchId,
-        inherits: bool,
-    ) -> Result<(), BatchError> {
-        let mut line = self.stored_relatives(source).await?.ancestors;
-        line.retain(|ancestor| inherits && *ancestor != attempt.batch);
-        line.push(source);
-        for &ancestor in &line {
-            let listed = Attempt {
-                batch: attempt.batch,
-                selection: attempt.selection.clone().filter(|_| ancestor == source),
-            };
-            let add = |relatives: &mut Relatives| relatives.add_attempt(listed.clone());
-            self.change_relatives(ancestor, add).await?;
-        }
-        let add = |relatives: &mut Relatives| relatives.add_ancestors(&line);
-        self.change_relatives(attempt.batch, add).await
+/// Lists an attempt with its source, and if it `inherits` them, with the ancestors of the source.
+/// An attempt gets rows only after this, so an interrupted request repeats it.
+async fn link(
+    store: &dyn RowStore,
+    attempt: &Attempt,
+    source: BatchId,
+    inherits: bool,
+) -> Result<(), BatchError> {
+    let mut line = stored_relatives(store, source).await?.ancestors;
+    line.retain(|ancestor| inherits && *ancestor != attempt.batch);
+    line.push(source);
+    for &ancestor in &line {
+        let listed = Attempt {
+            batch: attempt.batch,
+            selection: attempt.selection.clone().filter(|_| ancestor == source),
+        };
+        let add = |relatives: &mut Relatives| relatives.add_attempt(listed.clone());
+        change_relatives(store, ancestor, add).await?;
     }
+    let add = |relatives: &mut Relatives| relatives.add_ancestors(&line);
+    change_relatives(store, attempt.batch, add).await
+}
 
-    async fn stored_relatives(&self, id: BatchId) -> Result<Relatives, StoreError> {
-        let stored = RELATIVES.row(id, ()).get(self.batches.store()).await?;
-        Ok(stored.unwrap_or_default())
-    }
+async fn stored_relatives(store: &dyn RowStore, id: BatchId) -> Result<Relatives, StoreError> {
+    let stored = RELATIVES.row(id, ()).get(store).await?;
+    Ok(stored.unwrap_or_default())
+}
 
-    /// Writes nothing if the change was made before.
-    async fn change_relatives(
-        &self,
-        id: BatchId,
-        change: impl Fn(&mut Relatives) + Send + Sync,
-    ) -> Result<(), BatchError> {
-        let before = self.stored_relatives(id).await?;
-        let mut after = before.clone();
-        change(&mut after);
-        if after != before {
-            let apply = |relatives: &mut Relatives| {
-                change(relatives);
-                Ok::<_, DirectoryError>(())
-            };
-            let row = RELATIVES.row(id, ());
-            let updated = row.update_default(self.batches.store(), apply).await;
-            updated.map_err(DirectoryError::from)?;
-        }
-        Ok(())
+/// Writes nothing if the change was made before.
+async fn change_relatives(
+    store: &dyn RowStore,
+    id: BatchId,
+    change: impl Fn(&mut Relatives) + Send + Sync,
+) -> Result<(), BatchError> {
+    let before = stored_relatives(store, id).await?;
+    let mut after = before.clone();
+    change(&mut after);
+    if after != before {
+        let apply = |relatives: &mut Relatives| {
+            change(relatives);
+            Ok::<_, DirectoryError>(())
+        };
+        let row = RELATIVES.row(id, ());
+        let updated = row.update_default(store, apply).await;
+        updated.map_err(DirectoryError::from)?;
     }
+    Ok(())
 }
 
 /// Whether a batch that takes these rows is an attempt of their batch.

@@ -2,10 +2,14 @@
 //! created only in part.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::SCAN_ROWS;
+use zajil_model::batch::BatchState;
+use zajil_model::id::AccountId;
 use zajil_model::problem::{Problem, ProblemCode};
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::boxed;
 
-use super::store::ACCOUNTS;
+use super::store::{ACCOUNTS, BATCHES, PROGRESS};
 use super::{BatchRecord, RefusedRow, RowSource};
 
 /// The sentences are where Zajil 0.4 has stored them, and their codes are beside them.
@@ -51,18 +55,35 @@ impl From<StoredRefusedRow> for RefusedRow {
     }
 }
 
+/// Completes the drafts of an account that have no rows yet.
+#[boxed]
+pub async fn complete_drafts(store: &dyn RowStore, account: AccountId) -> Result<(), StoreError> {
+    let mut scan = BATCHES.scan(account);
+    while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+        for record in rows.iter().filter_map(|row| row.value().ok()) {
+            if record.life().state == BatchState::Draft
+                && PROGRESS
+                    .row(record.id, ())
+                    .get_bytes(store)
+                    .await?
+                    .is_none()
+            {
+                complete_new_rows(store, &record).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Stores the other rows of a new batch, if a database lacks them. Zajil 0.7 wrote them after the
 /// batch itself, and completed an interrupted write only as long as nobody had changed the batch.
 /// Without them, no instance would send its rows, and no new owner would find it.
-pub(super) async fn complete_new_rows(
-    store: &dyn RowStore,
-    record: &BatchRecord,
-) -> Result<(), StoreError> {
+async fn complete_new_rows(store: &dyn RowStore, record: &BatchRecord) -> Result<(), StoreError> {
     for row in [
         ACCOUNTS.row(record.id, ()),
         super::store::active_row(record),
     ] {
-        if row.get(store).await?.is_none() {
+        if row.get_bytes(store).await?.is_none() {
             store.write(vec![row.put(&record.account)]).await?;
         }
     }

@@ -55,9 +55,6 @@ impl LoadedBatch {
         let (record, stored) = row.get_with_version(store).await?;
         let record = record.ok_or(BatchError::NotFound)?;
         let progress = store::PROGRESS.row(id, ()).get(store).await?;
-        if record.life().state == BatchState::Draft && progress.is_none() {
-            earlier::complete_new_rows(store, &record).await?;
-        }
         Ok(Box::new(Self {
             epoch,
             record,

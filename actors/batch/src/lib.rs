@@ -45,7 +45,7 @@ mod create;
 mod daily_limit;
 mod declined;
 mod drafts;
-mod earlier;
+pub mod earlier;
 mod events;
 mod figures;
 mod forecast;
@@ -155,8 +155,6 @@ struct BatchesInner {
     checks: Semaphore,
     lists: Semaphore,
     parts: part_append::PartLocks,
-    /// Set once the [mark](attempts::earlier::CONVERTED) has been read.
-    has_converted_attempts: AtomicBool,
     retried_totals: attempts::retried::TotalsCache,
     column_users: changed_columns::ColumnUsers,
 }
@@ -242,7 +240,6 @@ impl Batches {
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),
             lists: Semaphore::new(MAX_CONCURRENT_LISTS),
             parts: part_append::PartLocks::default(),
-            has_converted_attempts: AtomicBool::new(false),
             retried_totals: attempts::retried::TotalsCache::default(),
         });
         BatchKind::open_due_batches(&inner.open, None).await;

@@ -51,7 +51,6 @@ pub struct Contacts(Arc<Shared>);
 struct Shared {
     node: Arc<NodeContext>,
     queues: Arc<writer::Queues>,
-    switch: earlier::Switch,
     searching: Semaphore,
     /// The accounts whose unused columns this node is forgetting.
     forgetting: Mutex<FxHashSet<AccountId>>,
@@ -70,7 +69,6 @@ impl Contacts {
     pub fn new(node: Arc<NodeContext>) -> Self {
         Self(Arc::new(Shared {
             queues: Arc::default(),
-            switch: earlier::Switch::new(&node),
             searching: Semaphore::new(MAX_CONCURRENT_SEARCHES),
             forgetting: Mutex::default(),
             node,

@@ -5,20 +5,16 @@
 //! atomic, the next owner completes it, and it succeeds only in the epoch in which the turn has
 //! read. So the rows need no conditions, and nothing is ever rolled back.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
 use zajil_actors_runtime::EngineError;
-use zajil_actors_runtime::shard_router::{CALL_RETRY_DELAY, CALL_TIMEOUT, owner_request};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::contacts::{BlockLimits, Change, Done};
 use zajil_model::id::AccountId;
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem::Problem;
 use zajil_storage::transfer::ExportedRow;
 use zajil_storage::{Row, RowKey, RowWrite, StoreError};
 
 use crate::Contacts;
-use crate::earlier::Way;
 
 mod account_rows;
 mod load;
@@ -106,50 +102,22 @@ owner_request!(
 );
 
 impl Contacts {
-    /// Waits for a writer for up to [`CALL_TIMEOUT`], and returns its answer.
+    /// Passes a job to the writer of an account, and returns its answer.
     pub(crate) async fn submit(
         &self,
         account: AccountId,
         job: Job,
     ) -> Result<WriterReply, EngineError> {
-        let (node, until) = (&self.0.node, Instant::now() + CALL_TIMEOUT);
-        loop {
-            let reason = match self.way().await? {
-                Way::Owner => {
-                    let request = WriteContacts { account, job };
-                    let router = &node.shard_router;
-                    return router.execute(account.shard(), request, self).await?;
-                }
-                Way::Conditional => match self.enqueue(account, job.clone()).await {
-                    Err(EngineError::Store(StoreError::Overloaded | StoreError::NotOpen(_))) => {
-                        problem::too_many_changes()
-                    }
-                    answer => return answer,
-                },
-                Way::Switching => problem::contacts_switching(),
-            };
-            if Instant::now() >= until {
-                return Err(EngineError::Unavailable(reason));
-            }
-            sleep(Duration::mul_f64(
-                CALL_RETRY_DELAY,
-                1.0 + 3.0 * node.chance(),
-            ))
-            .await;
-        }
+        let (router, request) = (&self.0.node.shard_router, WriteContacts { account, job });
+        router.execute(account.shard(), request, self).await?
     }
 
     pub(crate) fn limits(&self) -> Limits {
-        let limits = if self.store().writes_partitions_at_once() {
+        if self.store().writes_partitions_at_once() {
             EMBEDDED_LIMITS
         } else {
             DATABASE_LIMITS
-        };
-        if self.has_one_writer() {
-            return limits;
         }
-        // A conditional write of several contacts would time out.
-        Limits { items: 1, ..limits }
     }
 }
 

@@ -74,10 +74,6 @@ impl BatchInstances for Instances {
         self.skip(instance, rows).await
     }
 
-    async fn is_upgraded(&self) -> Result<bool, StoreError> {
-        Ok(self.node.upgrade_awaits().await?.is_empty())
-    }
-
     async fn renew_rows(&self, instance: InstanceId, rows: RenewedRows) -> Result<(), Problem> {
         let renewed = self.ask_owner(instance, RenewRows { instance, rows }).await;
         Ok(renewed.map_err(EngineError::from)??)

@@ -17,7 +17,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use earlier::{Change, EarlierPlaces};
+use earlier::ClosedPages;
 use people::{People, Person};
 use setting::KnownCaps;
 use take::TakePlaces;
@@ -36,7 +36,7 @@ pub struct MarketingCaps {
     /// The numbers of an account on this node share their requests to the store.
     queues: Arc<GroupQueues<AccountId, Request<TakePlaces, Vec<bool>>>>,
     found_full: Arc<Cache<(AccountId, u64), ()>>,
-    earlier: Arc<EarlierPlaces>,
+    earlier: Arc<ClosedPages>,
     is_simulated: bool,
 }
 
@@ -58,7 +58,7 @@ impl MarketingCaps {
     pub fn new(node: Arc<NodeContext>) -> Self {
         Self {
             people: Arc::new(People::new(&node)),
-            earlier: Arc::new(EarlierPlaces::new(&node)),
+            earlier: Arc::new(ClosedPages::new(&node)),
             node,
             caps: Arc::default(),
             queues: Arc::default(),
@@ -89,9 +89,6 @@ impl MarketingCaps {
             return Ok(vec![true; tickets.len()]);
         };
         let claims = self.claims(account, cap, tickets).await?;
-        if self.closed_pages(account).await?.is_none() {
-            return self.ask_owner(account, cap, claims, Change::Take).await;
-        }
         self.take_rows(account, cap, claims).await
     }
 
@@ -106,10 +103,6 @@ impl MarketingCaps {
             return Ok(());
         };
         let claims = self.claims(account, cap, tickets).await?;
-        if self.closed_pages(account).await?.is_none() {
-            let returned = self.ask_owner(account, cap, claims, Change::GiveBack);
-            return returned.await.map(drop);
-        }
         Ok(self.delete_rows(account, cap, &claims).await?)
     }
 

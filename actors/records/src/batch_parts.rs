@@ -229,9 +229,6 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem>;
 
-    /// Whether all nodes of the cluster know [renewed rows](Self::renew_rows).
-    async fn is_upgraded(&self) -> Result<bool, StoreError>;
-
     /// Replaces rows, unless they are settled or may have been sent. Each is discarded in the same
     /// write that stores its successor. Returns when that is durable. Repeated calls change nothing.
     async fn renew_rows(&self, instance: InstanceId, rows: RenewedRows) -> Result<(), Problem>;

@@ -26,7 +26,7 @@ pub mod without_taps;
 mod write;
 
 pub use by_person::of_person;
-pub use earlier::{index_earlier, is_indexed};
+pub use earlier::index_earlier;
 pub use list::{InboundQuery, count, list};
 pub use recent::{since, since_without_taps};
 pub use tables::dismissal_row;

@@ -26,7 +26,6 @@ use super::barrier_log::BarrierLog;
 use super::duties::Duties;
 use super::ids::{IdGenerator, OpenMode, ShardClocks};
 use super::shard_router::{CALL_RETRY_DELAY, ClusterAccess, RoutedStore, ShardRouter};
-use super::stored_format::UpgradeCheck;
 use crate::metrics::Metrics;
 
 /// How long a failed read of the leases is repeated. A database refuses one of two such reads that
@@ -72,7 +71,6 @@ pub struct NodeContext {
     pub sending_held: AtomicBool,
     pub barriers: BarrierLog,
     pub duties: Duties,
-    pub(crate) upgrade: UpgradeCheck,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub seed: AtomicU64,
@@ -116,7 +114,6 @@ impl NodeContext {
                 tasks.clone(),
                 stop.clone(),
             ),
-            upgrade: UpgradeCheck::new(&clock, &tasks),
             runtimes: Runtimes {
                 sending: ports.sending,
                 main: Handle::current(),

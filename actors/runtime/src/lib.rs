@@ -18,7 +18,6 @@ pub mod retry;
 pub mod rows;
 pub mod shard_locks;
 pub mod shard_router;
-pub mod stored_format;
 pub mod time_limit;
 pub mod timer;
 

@@ -92,7 +92,7 @@ impl AccountDeletion {
     async fn admit(&self, account: AccountId, progress: &mut Progress) -> Result<(), DutyError> {
         if let Entry::Vacant(entry) = progress.scans_left.entry(account) {
             self.close(account).await?;
-            // What version 0.6 knew about deleted messages is only in the rows of batches.
+            // Until the migration has copied them, some totals are only in the rows of batches.
             self.reports.keep_earlier_totals_of(account).await?;
             entry.insert(SCANS);
         }

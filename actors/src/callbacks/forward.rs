@@ -94,10 +94,6 @@ impl Callbacks {
         let ShardLocation::Remote(owner, _) = self.node.ownership.locate(instance.shard()) else {
             return None;
         };
-        // Nodes of 0.7 do not know the call. A status does not wait until that question is answered.
-        if !self.node.is_known_upgraded() {
-            return None;
-        }
         let mut change = None;
         if !self.webhooks.relays_nothing(account)
             && !self

@@ -95,10 +95,6 @@ impl Engine {
             self.directory().add_feed_shards(account.id).await?;
             self.opt_outs().on_account_changed(account);
         }
-        // A folder of version 0.4 has its retries and follow-ups in their earlier tables.
-        if self.batches().attempts().has_converted_attempts().await? {
-            Box::pin(self.batches().attempts().convert_attempts()).await?;
-        }
         self.reload().await?;
         for endpoint in &endpoints {
             self.webhooks().after_carry_over(endpoint).await?;

@@ -72,7 +72,6 @@ impl Engine {
             let scrub = Box::pin(async move { Ok(store.scrub().await?) });
             let scrub = sweep.at_most_every(SCRUB_INTERVAL, 0, "scrub", scrub);
             run.note("scrub", scrub.await);
-            run.note("find earlier rows", store.find_earlier_partitions().await);
         }
         run.failure.map_or(Ok(()), |error| Err(error.into()))
     }

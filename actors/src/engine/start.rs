@@ -50,7 +50,6 @@ impl Features {
     /// Creates the features, and starts their work in the background.
     pub(super) async fn start(ports: EnginePorts, sending: Handle) -> Result<Self, StartError> {
         let node = Arc::new(create_context(&ports, sending).await?);
-        node.recall_upgrade().await?;
         let marketing_caps = MarketingCaps::new(node.clone());
         marketing_caps.read_settings().await?;
         let (feed, is_alone) = (Feed::new(node.clone()), node.ownership.is_alone());

@@ -89,7 +89,6 @@ impl People {
         source: &str,
         until: Option<Timestamp>,
     ) -> Result<Erased, Problem> {
-        self.ensure_indexed(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         let mut erasure = Erasure {
             addresses: self

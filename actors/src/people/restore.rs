@@ -21,7 +21,6 @@ impl People {
         if stored.is_some_and(|stored| stored.deleted_at.is_some()) {
             return Ok(CarriedOver::default());
         }
-        self.ensure_indexed(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         requests.retain(|request| set.is_changed_by(request));
         let (erasures, others): (Vec<_>, Vec<_>) = requests

@@ -171,10 +171,6 @@ impl Reports {
             }
             self.put_day(account, day, bucket, &totals).await?;
         }
-        // A node of 0.7 would answer the next queries by acceptance.
-        if !self.node.upgrade_awaits().await?.is_empty() {
-            return Ok(());
-        }
         let mut settled = together;
         settled.take_unsettled();
         if self.stored_by_counted_day(instances, span).await?.by_origin != settled.by_origin {

@@ -18,21 +18,12 @@ use super::kept::{EARLIER, EARLIER_SIMULATED, KEPT_DAYS};
 use crate::batch::BatchRecord;
 use crate::batch::store::BATCHES;
 use crate::batch::totals::TOTALS;
-use crate::directory::stored_accounts;
+use crate::migration;
 use crate::rows::SCAN_ROWS;
 
 impl Reports {
-    /// Makes the deleted messages count while retention pauses, which otherwise does this. It
-    /// copies no day after the last of those, so it needs no steady clock.
-    #[boxed]
-    pub async fn keep_earlier_totals(&self) -> Result<(), StoreError> {
-        for account in stored_accounts(self.store()).await? {
-            self.keep_earlier_totals_of(account.id).await?;
-        }
-        Ok(())
-    }
-
-    /// Like [`Self::keep_earlier_totals`], for one account.
+    /// Makes the deleted messages of an account count. It copies no day after the last of those, so
+    /// it needs no steady clock.
     #[boxed]
     pub async fn keep_earlier_totals_of(&self, account: AccountId) -> Result<(), StoreError> {
         let row = KEPT_DAYS.row(account, ());
@@ -46,13 +37,17 @@ impl Reports {
         Ok(())
     }
 
-    /// Returns what the totals of batches have and the store lacks, by day and bucket.
+    /// Returns what the totals of batches have and the store lacks, by day and bucket. After the
+    /// migration, that is nothing for an account without kept days.
     #[boxed]
     pub(super) async fn deleted_by_earlier_version(
         &self,
         account: AccountId,
     ) -> Result<BTreeMap<(Day, u16), Breakdown>, StoreError> {
         let mut found = BTreeMap::<(Day, u16), Breakdown>::new();
+        if migration::has_finished(self.store(), migration::EARLIER_TOTALS).await? {
+            return Ok(found);
+        }
         let mut scan = BATCHES.scan(account);
         while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
             for row in &rows {

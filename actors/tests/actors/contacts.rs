@@ -1,7 +1,5 @@
 //! Tests of the one writer of an account's contacts, in a cluster.
 
-mod upgrade;
-
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;

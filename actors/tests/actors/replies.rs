@@ -321,8 +321,8 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
     let row = RowWrite::put(key, rmp_serde::to_vec_named(&earlier).unwrap());
     world.store.write(vec![row]).await.unwrap();
     world.report_all(world.texts_of(1..2, "STOP")).await;
+    world.migrate().await;
     assert_eq!(world.stored_count().await, 2);
-    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
     world
         .engine
         .run_retention_sweep(now + 44 * DAY, 45 * DAY)
@@ -413,7 +413,6 @@ async fn replies_are_stored_while_requests_keep_all_workers_busy() {
 #[tokio::test(start_paused = true)]
 async fn restarted_node_finds_questions_without_reading_more_taps() {
     let (faults, mut world) = faulty_world().await;
-    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
     world.report_all(world.texts_of(0..33, "Size?")).await;
     let mut costs = Vec::new();
     for people in [100..2_200, 2_200..4_300, 4_300..6_400] {
@@ -440,9 +439,8 @@ async fn question_stored_without_the_index_is_found_behind_taps() {
     assert_eq!(entry.get(world.engine.rows()).await, Ok(Some(())));
     world.store.write(vec![entry.delete()]).await.unwrap();
     world.report_taps(1..2_001).await;
-    assert_eq!(world.replies().await.waiting.unanswered, 1);
 
-    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
+    world.migrate().await;
     world.crash_and_restart().await;
 
     assert_eq!(world.replies().await.waiting.unanswered, 1);

@@ -48,7 +48,7 @@ async fn unreadable_account_keeps_no_data_of_others() {
     let old = RowKey::new(Table::Inbound, partition, "message");
     let row = RowWrite::put(old.clone(), b"old".to_vec());
     world.store.write(vec![row]).await.unwrap();
-    world.engine.convert_earlier_data().await.unwrap();
+    world.migrate().await;
     faults.fail_reads_of_partition(first.to_vec());
 
     let deleted = world

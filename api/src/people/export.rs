@@ -44,7 +44,6 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         call.account,
         named_person(call, &call.id, call.query.country).await?,
     );
-    call.people().ensure_indexed(account).await?;
     let export = Arc::new(Export {
         addresses: call.identity().addresses_of(account, &address).await?,
         instances: instances_with_deleted(call).await?,

@@ -107,13 +107,6 @@ impl Block {
         notations(phone).find_map(|phone| self.owner(phone))
     }
 
-    /// Whether a phone number names a contact that does not have it. An earlier version takes the
-    /// number before it writes the contact, so its write is then under way or was interrupted.
-    pub fn has_stray_phone(&self) -> bool {
-        let mut known = self.phones.iter();
-        known.any(|(phone, id)| id.current().is_some() && self.owner(*phone).is_none())
-    }
-
     /// Returns how many new ids the changes use at most.
     pub fn ids_needed(&self, changes: &[&Change]) -> usize {
         let needed = |change: &&Change| match change {

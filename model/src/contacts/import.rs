@@ -20,8 +20,6 @@ pub use overruled::{MAX_EXAMPLES, Overruled, OverrulingColumn};
 pub struct ImportOptions {
     pub import: ImportTag,
     pub updates_names: bool,
-    /// Whether a node of 0.7 may still read the contacts.
-    pub is_before_upgrade: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -110,9 +108,6 @@ impl ImportOptions {
         let answers = contact.answers.clone();
         row.take_back.apply(&mut contact.answers);
         contact.answers.update(&row.answers, is_new);
-        if self.is_before_upgrade {
-            contact.answers.make_readable_for_0_7();
-        }
         let mut outcome = self.merge_cells(&row, contact, &answers, is_new);
         let wanted = row.contact.group_id.filter(|group| !contact.is_in(*group));
         for group in wanted.iter().chain(&row.further_groups) {

@@ -7,8 +7,8 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard};
 use zajil_storage::transfer::{
-    CEILING, CONTACT_WRITER, EPOCH, FEED_SHARDS, STORE, held_row_key, imported_at_row_key,
-    last_restore_row_key, meta, unfinished_row_key,
+    CEILING, EPOCH, FEED_SHARDS, STORE, held_row_key, imported_at_row_key, last_restore_row_key,
+    meta, unfinished_row_key,
 };
 use zajil_storage::{FeedItem, RowKey, Table};
 
@@ -56,8 +56,7 @@ fn is_exported(key: &RowKey) -> bool {
         Table::Members | Table::Leases | Table::ShardOwners | Table::DeviceRows => false,
         Table::Meta => {
             let own = [EPOCH, CEILING, STORE].map(meta);
-            let has_prefix = |prefix: &str| key.partition.starts_with(prefix.as_bytes());
-            let is_derived = has_prefix(FEED_SHARDS) || has_prefix(CONTACT_WRITER);
+            let is_derived = key.partition.starts_with(FEED_SHARDS.as_bytes());
             let is_marker = [
                 held_row_key(),
                 imported_at_row_key(),

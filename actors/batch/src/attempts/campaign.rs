@@ -69,7 +69,6 @@ impl BatchAttempts<'_> {
         record: &BatchRecord,
         ignored: &[BatchId],
     ) -> Result<Campaign, BatchError> {
-        self.link_earlier_of_account(record.account).await?;
         let mut campaign = self.members(record).await?;
         self.read_rows(&mut campaign, ignored).await?;
         Ok(campaign)

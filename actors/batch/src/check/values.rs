@@ -75,7 +75,7 @@ impl Batches {
             let left: u64 = left.map(|status| totals.all[status as usize]).sum();
             has_sent = left > totals.failures.skipped();
         }
-        Ok(record.value_check(ports.instances.is_upgraded().await?, has_sent))
+        Ok(record.value_check(has_sent))
     }
 }
 

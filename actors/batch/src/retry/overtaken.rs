@@ -27,10 +27,6 @@ impl BatchRetries<'_> {
     #[boxed]
     pub(crate) async fn skip_overtaken(&self, retry: &BatchRecord) -> Result<(), BatchError> {
         let ports = &self.batches.0.ports;
-        // A node of 0.7 cannot read the reason.
-        if !ports.instances.is_upgraded().await? {
-            return Ok(());
-        }
         let searched = self.instances_like_those_of(retry).await?;
         let mut pages = self.batches.row_pages(retry, None);
         while let Some(mut rows) = pages.next().await? {

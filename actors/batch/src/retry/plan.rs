@@ -76,10 +76,6 @@ impl BatchRetries<'_> {
         let now = self.batches.0.ports.clock.now();
         let source = self.batches.record(account, id).await?;
         check_source(&source, now)?;
-        self.batches
-            .attempts()
-            .link_earlier_of_account(account)
-            .await?;
         let mut campaign = Box::pin(self.batches.attempts().members(&source)).await?;
         let mut plan = Box::pin(self.begin_plan(&campaign, request, now)).await?;
         Box::pin(self.read_other_attempts(&mut plan, &mut campaign)).await?;

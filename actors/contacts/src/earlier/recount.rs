@@ -20,7 +20,6 @@ use zajil_model::people::phone::Phone;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::Way;
 use crate::Contacts;
 use crate::restore::unite;
 use crate::rows::index::{ENTRY, MEMBERS, SIZE_PARTITIONS, SIZES, bucket, entry_row, size_row};
@@ -36,7 +35,7 @@ pub const ALL_INDEXED: TypedTable<(), (), ()> = TypedTable::plain(
 )
 .prefixed("indexed_groups");
 
-/// Also covers the accounts that are created later.
+/// Version 0.8 has stored this after its own recount.
 pub const ALL_RECOUNTED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of recounted contacts",
@@ -69,32 +68,23 @@ const STEP_BUCKETS: usize = 16;
 const STEP_MEMBERSHIPS: usize = 2 * SCAN_ROWS;
 
 impl Contacts {
-    /// Switches to one writer when that is due, and returns whether all accounts are recounted.
-    #[boxed]
-    pub async fn are_all_recounted(&self) -> Result<bool, StoreError> {
-        let mark = ALL_RECOUNTED.row((), ());
-        Ok(self.way().await? == Way::Owner && mark.get(self.store()).await?.is_some())
-    }
-
-    /// Continues where the last call has ended. Returns `false` while the contacts have no one
-    /// writer yet.
+    /// Continues where the last call has ended. `on_account` gets the number of finished accounts.
     ///
     /// # Errors
     /// An account has failed. The others are done all the same.
     #[boxed]
-    pub async fn recount(&self, accounts: &[AccountId]) -> Result<bool, EngineError> {
-        if self.way().await? != Way::Owner {
-            return Ok(false);
-        }
+    pub async fn recount(
+        &self,
+        accounts: &[AccountId],
+        on_account: &(dyn Fn(usize) + Sync),
+    ) -> Result<(), EngineError> {
         let mut result = Ok(());
-        for account in accounts {
+        for (done, account) in accounts.iter().enumerate() {
+            on_account(done);
             result = result.and(self.recount_account(*account).await);
         }
         result?;
-        for mark in [ALL_INDEXED, ALL_RECOUNTED] {
-            mark.row((), ()).set(self.store(), &()).await?;
-        }
-        Ok(true)
+        Ok(ALL_INDEXED.row((), ()).set(self.store(), &()).await?)
     }
 
     pub(crate) async fn are_groups_indexed(&self, account: AccountId) -> Result<bool, StoreError> {

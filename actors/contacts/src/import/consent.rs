@@ -94,18 +94,9 @@ impl ListImport<'_> {
         block: &[ListRow],
         take_backs: &[TakeBack],
     ) -> Result<ImportedAnswers, ContactError> {
-        let answers = Vec::from_iter(block.iter().map(|row| self.storable(row.answers.clone())));
-        let rows = block.iter().zip(&answers).zip(take_backs);
-        let rows = rows.map(|((row, answers), taken)| (row.person.clone(), answers, taken));
+        let rows = block.iter().zip(take_backs);
+        let rows = rows.map(|(row, taken)| (row.person.clone(), &row.answers, taken));
         let (account, rows) = (self.rows.account, Vec::from_iter(rows));
         Ok(self.opt_outs.weigh_answers(account, &rows).await?)
-    }
-
-    /// A node of 0.7 would drop the origins of an answer when it changes the contact.
-    pub(super) fn storable(&self, mut answers: Answers) -> Answers {
-        if self.rows.options.is_before_upgrade {
-            answers.forget_origins();
-        }
-        answers
     }
 }

@@ -90,7 +90,6 @@ impl ListImport<'_> {
     #[boxed]
     pub async fn import(&mut self, mut block: Vec<ListRow>) -> Result<(), ContactError> {
         let account = self.rows.account;
-        self.rows.options.is_before_upgrade = !self.rows.contacts.0.node.is_upgraded().await;
         let (take_backs, weighed) = self.weigh(&mut block).await?;
         if self.rows.mode == Mode::Store && weighed.changes_opt_outs() {
             self.report_change();
@@ -115,7 +114,6 @@ impl ListImport<'_> {
                 };
                 reachable.push(creates.then_some((phone, !is_stopped)));
             }
-            row.answers = self.storable(row.answers);
             if let Some(refusals) = weighed.refusals_of(&row.person) {
                 row.answers.include(refusals);
             }

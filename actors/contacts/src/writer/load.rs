@@ -10,21 +10,15 @@ use zajil_tasks::boxed;
 use crate::Contacts;
 use crate::rows::{Stored, left_out, partitions, phone_owners};
 
-pub(crate) struct Loaded {
-    /// Where the contacts are stored.
-    pub(super) rows: FxHashMap<ContactId, Stored<Contact>>,
-    /// See [`Block::has_stray_phone`].
-    pub(super) has_stray_phone: bool,
-}
-
 impl Contacts {
+    /// Tells `block` what the changes need to know. Returns where the contacts are stored.
     #[boxed]
     pub(crate) async fn load(
         &self,
         account: AccountId,
         changes: &[&Change],
         block: &mut Block,
-    ) -> Result<Loaded, StoreError> {
+    ) -> Result<FxHashMap<ContactId, Stored<Contact>>, StoreError> {
         let phones = changes.iter().flat_map(|change| change.phones());
         let phones = Vec::from_iter(phones.flat_map(notations));
         let mut ids = self.load_phones(account, &phones, block).await?;
@@ -39,7 +33,6 @@ impl Contacts {
                 block.learn_contact(contact);
             }
         }
-        let has_stray_phone = block.has_stray_phone();
         let freeing = changes.iter().filter(|change| change.may_free_phones());
         let contacts = freeing.flat_map(|change| change.ids());
         let phones = Vec::from_iter(contacts.filter_map(|id| Some(block.contact(id)?.phone)));
@@ -50,10 +43,7 @@ impl Contacts {
                 left_out::load(self.store(), import, &change.phones(), today, block).await?;
             }
         }
-        Ok(Loaded {
-            rows,
-            has_stray_phone,
-        })
+        Ok(rows)
     }
 
     /// Returns the ids of the contacts that the phone numbers name.

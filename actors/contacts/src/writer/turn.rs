@@ -8,7 +8,6 @@ use zajil_tasks::boxed;
 
 use super::{AccountRows, Job, Key, Step, WriterReply, writes};
 use crate::Contacts;
-use crate::earlier::{self, Way};
 
 impl Contacts {
     /// `jobs` are changes, or one job of another kind. Returns an answer for each.
@@ -18,11 +17,7 @@ impl Contacts {
         account: AccountId,
         jobs: Vec<Job>,
     ) -> Result<Vec<WriterReply>, EngineError> {
-        let epoch = match self.way().await? {
-            Way::Owner => Some(self.0.node.open_epoch(account.shard()).await?),
-            Way::Conditional => None,
-            Way::Switching => return Err(StoreError::NotOpen(account.shard()).into()),
-        };
+        let epoch = self.0.node.open_epoch(account.shard()).await?;
         let (mut changes, mut step) = (Vec::new(), Step::default());
         for job in jobs {
             match job {
@@ -37,17 +32,14 @@ impl Contacts {
         let (writes, answers) = if changes.is_empty() {
             if !step.changes.is_empty() {
                 let first = step.changes.into_iter().map(|change| (change, None));
-                step.writes = self.decide(account, first.collect(), true).await?.0;
+                step.writes = self.decide(account, first.collect()).await?.0;
             }
             let (done, has_more) = (Ok(Done::default()), step.has_more);
             (step.writes, vec![WriterReply { done, has_more }])
         } else {
-            self.decide(account, changes, epoch.is_some()).await?
+            self.decide(account, changes).await?
         };
-        match epoch {
-            Some(epoch) => self.append(account, epoch, writes).await?,
-            None => self.write_conditionally(account, writes).await?,
-        }
+        self.append(account, epoch, writes).await?;
         Ok(answers)
     }
 
@@ -55,22 +47,18 @@ impl Contacts {
         &self,
         account: AccountId,
         changes: Vec<(Change, Option<Key>)>,
-        is_owner: bool,
     ) -> Result<(Vec<RowWrite>, Vec<WriterReply>), EngineError> {
         let (store, now) = (self.store(), self.0.node.clock.now());
         let mut block = Block::new(now, self.limits().block);
         let all = Vec::from_iter(changes.iter().map(|(change, _)| change));
-        let (mut own, loaded) = tokio::try_join!(
+        let (mut own, rows) = tokio::try_join!(
             AccountRows::read(store, account, &all),
             self.load(account, &all, &mut block)
         )?;
-        if loaded.has_stray_phone && !is_owner {
-            return Err(StoreError::Overloaded.into());
-        }
         own.lend_names(&mut block);
         let needed = block.ids_needed(&all) as u64;
         if needed > 0 {
-            block.new_ids = self.new_ids(account, needed, is_owner).await?;
+            block.new_ids = self.new_ids(account, needed).await?;
             own.spread(store, now).await?;
         }
         let (mut answers, mut notes) = (Vec::new(), Vec::new());
@@ -80,27 +68,18 @@ impl Contacts {
             notes.extend(note.filter(|_| has_applied).and_then(Key::deletion));
             answers.push(WriterReply { done, has_more });
         }
-        let mut writes = writes::of_block(store, &block, loaded.rows, own, now).await?;
+        let mut writes = writes::of_block(store, &block, rows, own, now).await?;
         writes.extend(notes);
-        if !is_owner {
-            writes.extend(earlier::notation_guards(account, &block));
-        }
         Ok((writes, answers))
     }
 
     /// The clock of the account's shard goes from owner to owner, so newer contacts have higher ids.
-    async fn new_ids(
-        &self,
-        account: AccountId,
-        count: u64,
-        is_owner: bool,
-    ) -> Result<NewIds, StoreError> {
+    async fn new_ids(&self, account: AccountId, count: u64) -> Result<NewIds, StoreError> {
         let (node, shard) = (&self.0.node, account.shard());
-        let (next, shard) = match (is_owner, node.ownership.is_alone()) {
-            (true, false) => (node.clocks.allocate(shard, count).await?.0, shard),
-            (true, true) => node.clocks.allocate_for_rows(count).await?,
-            // Such a turn has one item.
-            (false, _) => node.ids().allocate().await?,
+        let (next, shard) = if node.ownership.is_alone() {
+            node.clocks.allocate_for_rows(count).await?
+        } else {
+            (node.clocks.allocate(shard, count).await?.0, shard)
         };
         Ok(NewIds { next, shard })
     }

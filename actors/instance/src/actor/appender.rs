@@ -116,8 +116,6 @@ impl Appender {
             .epoch(shard)
             .filter(|epoch| *epoch == self.epoch);
         let epoch = current.unwrap_or_default();
-        // Outcomes get their days only after an upgrade, so a node that sends looks for its end.
-        node.is_known_upgraded();
         let mut entries = vec![Entry::Outcomes(content.outcomes.clone())];
         let statuses = context
             .take_statuses(shard, epoch)

@@ -47,7 +47,6 @@ impl ChannelNotes {
         channel_id: ChannelId<'_>,
         id: MessageId,
         now: Timestamp,
-        is_upgraded: bool,
     ) -> Option<RowGroup> {
         let named = &mut self.named;
         if named.remove(&id) {
@@ -62,7 +61,7 @@ impl ChannelNotes {
             day,
             text,
         } = channel_id;
-        if is_upgraded && let Some(rows) = self.sent_ids.rows((instance, id), text, day, now) {
+        if let Some(rows) = self.sent_ids.rows((instance, id), text, day, now) {
             return Some(rows);
         }
         let mut rows = RowGroup::default();
@@ -111,23 +110,22 @@ mod tests {
     const WAMID: &str = "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==";
 
     #[test]
-    fn cheaper_rows_wait_for_the_upgrade() {
+    fn ids_of_meta_get_the_cheaper_rows() {
         let (instance, id) = (InstanceId::new(1).unwrap(), MessageId::new(3).unwrap());
         let at = Timestamp::from_seconds(1_800_000_000);
-        let tables = |text, is_upgraded| {
+        let tables = |text| {
             let day = at.day();
             let channel_id = ChannelId {
                 instance,
                 day,
                 text,
             };
-            let written = ChannelNotes::default().on_named(channel_id, id, at, is_upgraded);
+            let written = ChannelNotes::default().on_named(channel_id, id, at);
             Vec::from_iter(written.unwrap().rows.iter().map(|row| row.key.table))
         };
 
-        assert_eq!(tables(WAMID, true), [Table::SentIds; 2]);
-        assert_eq!(tables(WAMID, false), [Table::ChannelIds; 2]);
-        assert_eq!(tables("other", true), [Table::ChannelIds; 2]);
+        assert_eq!(tables(WAMID), [Table::SentIds; 2]);
+        assert_eq!(tables("other"), [Table::ChannelIds; 2]);
     }
 
     #[test]

@@ -1,16 +1,16 @@
 //! Opt-outs in formats 1 and 2: one merged row for each address, and one partition for an account.
-//!
-//! They count as requests until they are converted.
 
-use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedTable};
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, Personal, SCAN_ROWS, ScannedRow, TypedTable,
+};
 use zajil_model::id::AccountId;
-use zajil_model::opt_outs::suppression::OptOutRequest;
+use zajil_model::opt_outs::suppression::{OptOutRequest, OptOutScope};
 use zajil_model::people::address::Address;
+use zajil_model::time::Timestamp;
 use zajil_storage::{DiskPressure, RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::load::Progress;
-use super::{OptOuts, Suppression, requests};
+use super::{Suppression, requests};
 
 pub const OPT_OUTS: TypedTable<AccountId, Address, Suppression> = TypedTable::new(
     Table::Suppressions,
@@ -31,51 +31,42 @@ pub const CONVERTED: TypedTable<AccountId, (), ()> = TypedTable::plain(
 )
 .prefixed("converted");
 
-impl OptOuts {
-    /// Stores the rows of an account as requests, unless that is done. It can be repeated.
-    #[boxed]
-    pub async fn convert_earlier(&self, account: AccountId) -> Result<(), StoreError> {
-        let (store, mark) = (self.list.store(), CONVERTED.row(account, ()));
-        if mark.get(store).await?.is_some() {
-            return Ok(());
-        }
-        let mut scan = OPT_OUTS.scan(account);
-        while let Some(rows) = scan.next(store, 10 * SCAN_ROWS).await? {
-            let entries = rows.iter().map(|row| Ok(row.value()?.request()));
-            let entries = entries.collect::<Result<Vec<_>, StoreError>>()?;
-            store.disk_pressure().refuse_from(DiskPressure::Exhausted)?;
-            store.write(requests::rows_of(account, &entries)).await?;
-        }
-        mark.set(store, &()).await
-    }
-}
-
-/// Returns the rows of an address in all its notations, as requests.
-pub(super) async fn read(
+/// Stores the rows of an account as requests, unless that is done.
+#[boxed]
+pub async fn convert(
     store: &dyn RowStore,
     account: AccountId,
-    recipient: &Address,
-) -> Result<Vec<OptOutRequest>, StoreError> {
-    let mut found = Vec::new();
-    for spelling in recipient.opt_out_spellings() {
-        let entry = OPT_OUTS.row(account, spelling).get(store).await?;
-        found.extend(entry.map(|entry| entry.request()));
-    }
-    Ok(found)
-}
-
-/// Passes the rows of an account to `add`, unless they are converted.
-pub(super) async fn load(
-    store: &dyn RowStore,
-    account: AccountId,
-    progress: &Progress,
-    add: &(dyn Fn(OptOutRequest) + Sync),
+    now: Timestamp,
 ) -> Result<(), StoreError> {
-    if CONVERTED.row(account, ()).get(store).await?.is_some() {
+    let (mark, mut scan) = (CONVERTED.row(account, ()), OPT_OUTS.scan(account));
+    if mark.get_bytes(store).await?.is_some() {
         return Ok(());
     }
-    let add = |value: &[u8]| OPT_OUTS.decode(value).map(|entry| add(entry.request()));
-    progress.read(store, OPT_OUTS.partition(account), add).await
+    while let Some(rows) = scan.next(store, 10 * SCAN_ROWS).await? {
+        let entries = Vec::from_iter(rows.iter().filter_map(|row| request_of(account, row, now)));
+        store.disk_pressure().refuse_from(DiskPressure::Exhausted)?;
+        store.write(requests::rows_of(account, &entries)).await?;
+    }
+    mark.set(store, &()).await
+}
+
+/// The key of a damaged row still says that its person has opted out, so it stops all messages.
+fn request_of(
+    account: AccountId,
+    row: &ScannedRow<Address, Suppression>,
+    now: Timestamp,
+) -> Option<OptOutRequest> {
+    let stored = row.value().ok().or_else(|| {
+        tracing::warn!(%account, "an opt-out is damaged, and now stops all messages to its person");
+        Some(Suppression {
+            recipient: row.sort()?,
+            scope: OptOutScope::All,
+            reason: Some("the stored opt-out was damaged".to_owned()),
+            source: "operator".to_owned(),
+            created_at: now,
+        })
+    });
+    stored.map(|stored| stored.request())
 }
 
 #[cfg(test)]

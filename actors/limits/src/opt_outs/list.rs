@@ -113,8 +113,6 @@ impl OptOutList {
         progress: &Progress,
         visit: &(dyn Fn(OptOutRequest) + Sync),
     ) -> Result<(), StoreError> {
-        // Read format 2 first: it counts as converted only after its requests are stored.
-        earlier::load(self.store(), account, progress, visit).await?;
         requests::load(self.store(), account, progress, visit).await
     }
 
@@ -223,11 +221,7 @@ impl OptOutList {
         found.sort_by_key(|request| std::cmp::Reverse(request.at));
         let stored = OptOutState::of_all(&found);
         set.merge(recipient, stored);
-        let consent = set.consent(recipient);
-        if consent != stored {
-            found.extend(earlier::read(self.store(), account, recipient).await?);
-        }
-        Ok((consent, found))
+        Ok((set.consent(recipient), found))
     }
 
     /// Returns what the durable requests for an address say, without early ones. The opt-outs in

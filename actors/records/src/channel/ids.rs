@@ -2,8 +2,8 @@
 //!
 //! The mapping is used to detect repeated events, and to resolve replies, quotes and reactions.
 //! Our id is stored under the whole text of the channel's id, under its [token](Wamid::token), or
-//! under both. The messages that Zajil sends through Meta have [cheaper rows](super::sent_ids) once
-//! the cluster is upgraded from 0.7. The lookups here read those, too.
+//! under both. The messages that Zajil sends through Meta have [cheaper rows](super::sent_ids).
+//! The lookups here read those, too.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -141,9 +141,6 @@ async fn deferred_value(
     keys: Vec<RowKey>,
 ) -> Result<Option<Vec<u8>>, StoreError> {
     if !node.ownership.owns(shard) {
-        if !node.is_upgraded().await {
-            return Ok(None);
-        }
         let blobs = |key: &RowKey| (Blob(key.partition.clone()), Blob(key.sort.clone()));
         let keys = keys.iter().map(blobs).collect();
         let called = node

@@ -60,15 +60,6 @@ pub struct Account {
 }
 
 impl Account {
-    /// Returns what words such as "cancel" stop.
-    pub fn ambiguous_scope(&self) -> OptOutScope {
-        if self.has_earlier_ambiguous_default() {
-            OptOutScope::Marketing
-        } else {
-            self.ambiguous_words_stop
-        }
-    }
-
     pub const fn choose_ambiguous_scope(&mut self, scope: OptOutScope) {
         self.ambiguous_words_stop = scope;
         self.has_chosen_ambiguous_scope = true;

@@ -101,14 +101,8 @@ pub(super) async fn list(
     Ok(records)
 }
 
-/// Whether the list of days and the index by person cover the earlier messages of an account.
-#[boxed]
-pub async fn is_indexed(store: &dyn RowStore, account: AccountId) -> Result<bool, StoreError> {
-    Ok(INDEXED.row(account, ()).get(store).await?.is_some())
-}
-
 /// Adds the earlier messages of an account to the list of days and the index by person. It can be
-/// repeated.
+/// repeated, and then does nothing.
 #[boxed]
 pub async fn index_earlier(
     store: &dyn RowStore,
@@ -116,6 +110,9 @@ pub async fn index_earlier(
     today: Day,
 ) -> Result<(), StoreError> {
     let (created, account) = (account.created_at.day(), account.id);
+    if INDEXED.row(account, ()).get_bytes(store).await?.is_some() {
+        return Ok(());
+    }
     for day in (created.0 - 1..=today.0 + DAYS_AHEAD).map(Day) {
         let (mut scan, mut page) = (MESSAGES.scan((account, day)), 1);
         while let Some(rows) = scan.next(store, page).await? {

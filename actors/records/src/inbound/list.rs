@@ -29,7 +29,7 @@ pub async fn list(
     limit: usize,
 ) -> Result<Vec<InboundRecord>, StoreError> {
     let mut records = Vec::new();
-    for (day, is_listed) in query.days(store).await?.into_iter().rev() {
+    for day in query.days(store).await?.into_iter().rev() {
         let missing = limit - records.len();
         if missing == 0 {
             break;
@@ -38,9 +38,7 @@ pub async fn list(
             continue;
         }
         let mut of_day = earlier::list(store, query, day, before, missing).await?;
-        if is_listed {
-            of_day.extend(query.of_day(store, day, before, missing).await?);
-        }
+        of_day.extend(query.of_day(store, day, before, missing).await?);
         of_day.sort_unstable_by_key(|record| Reverse(record.id));
         records.extend(of_day.into_iter().take(missing));
     }
@@ -54,13 +52,11 @@ pub async fn count(
     at_most: usize,
 ) -> Result<usize, StoreError> {
     let mut total = 0;
-    for (day, is_listed) in query.days(store).await? {
-        if is_listed {
-            let counts = tables::counts(store, query.account, day).await?;
-            let wanted = counts.iter().filter(|(id, _)| query.instances.contains(id));
-            let of_day: u64 = wanted.map(|(_, count)| count).sum();
-            total = at_most.min(usize::try_from(of_day).map_or(at_most, |count| total + count));
-        }
+    for day in query.days(store).await? {
+        let counts = tables::counts(store, query.account, day).await?;
+        let wanted = counts.iter().filter(|(id, _)| query.instances.contains(id));
+        let of_day: u64 = wanted.map(|(_, count)| count).sum();
+        total = at_most.min(usize::try_from(of_day).map_or(at_most, |count| total + count));
         let earlier = earlier::list(store, query, day, None, at_most - total);
         total += earlier.await?.len();
         if total == at_most {
@@ -71,17 +67,10 @@ pub async fn count(
 }
 
 impl InboundQuery<'_> {
-    /// Returns the days that may have messages, and whether the list of days has them. The others
-    /// can only have messages in an earlier format.
-    async fn days(&self, store: &dyn RowStore) -> Result<BTreeMap<Day, bool>, StoreError> {
-        let listed = tables::days(store, self.account, Some(self.first)).await?;
-        let mut days = BTreeMap::new();
-        if !earlier::is_indexed(store, self.account).await? {
-            let all = self.first.0..=self.last.unwrap_or(self.today).0;
-            days.extend(all.map(|day| (Day(day), false)));
-        }
-        days.extend(listed.into_iter().map(|day| (day, true)));
-        days.retain(|day, _| self.last.is_none_or(|last| *day <= last));
+    /// Returns the days that may have messages, oldest first.
+    async fn days(&self, store: &dyn RowStore) -> Result<Vec<Day>, StoreError> {
+        let mut days = tables::days(store, self.account, Some(self.first)).await?;
+        days.retain(|day| self.last.is_none_or(|last| *day <= last));
         Ok(days)
     }
 

@@ -1,6 +1,6 @@
 //! Reads the latest messages of an account, without knowing its instances.
 
-use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
@@ -13,12 +13,11 @@ use super::{InboundRecord, without_taps};
 /// first read of each takes only its share, and a busy slot is read further if that is needed.
 const CONCURRENT_SLOTS: usize = 8;
 
-/// Which messages of a slot are read, and how.
+/// Which messages of a slot are read.
 #[derive(Clone, Copy, Debug)]
 enum Source {
     All,
-    IndexWithoutTaps,
-    ScanWithoutTaps,
+    WithoutTaps,
 }
 
 /// Returns at most `limit` messages from the minute of `from` on, newest first.
@@ -42,11 +41,7 @@ pub async fn since_without_taps(
     before: Option<MessageId>,
     limit: usize,
 ) -> Result<Vec<InboundRecord>, StoreError> {
-    let source = if without_taps::is_complete(store).await? {
-        Source::IndexWithoutTaps
-    } else {
-        Source::ScanWithoutTaps
-    };
+    let source = Source::WithoutTaps;
     source.since(store, account, from, before, limit).await
 }
 
@@ -60,8 +55,8 @@ impl Source {
         limit: usize,
     ) -> Result<Vec<InboundRecord>, StoreError> {
         let list = match self {
-            Self::All | Self::ScanWithoutTaps => ALL_INSTANCES,
-            Self::IndexWithoutTaps => WITHOUT_TAPS,
+            Self::All => ALL_INSTANCES,
+            Self::WithoutTaps => WITHOUT_TAPS,
         };
         let mut records = Vec::new();
         let days = tables::days(store, account, Some(from.day())).await?;
@@ -106,18 +101,7 @@ impl Source {
         let mut scan = MESSAGES.scan(partition).reversed().after(before);
         match self {
             Self::All => scan.page(store, wanted).await,
-            Self::IndexWithoutTaps => without_taps::of_slot(store, partition, before, wanted).await,
-            Self::ScanWithoutTaps => {
-                let mut records = Vec::new();
-                while records.len() < wanted
-                    && let Some(rows) = scan.next(store, SCAN_ROWS).await?
-                {
-                    for row in rows {
-                        records.extend(Some(row.value()?).filter(|one| !one.message.is_tap()));
-                    }
-                }
-                Ok(records)
-            }
+            Self::WithoutTaps => without_taps::of_slot(store, partition, before, wanted).await,
         }
     }
 }

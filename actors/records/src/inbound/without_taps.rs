@@ -7,7 +7,6 @@ use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, ScannedRow, TypedRow
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
-use zajil_tasks::boxed;
 
 use super::InboundRecord;
 use super::tables::{DAYS, MESSAGES, SLOTS, Slot, WITHOUT_TAPS, day_of, slot_of};
@@ -21,20 +20,6 @@ pub const IDS: TypedTable<(AccountId, Slot), MessageId, ()> = TypedTable::plain(
     Personal::No,
 )
 .prefixed("without_taps");
-
-/// Says that [`earlier::complete`] has ended. Until then, readers do without the index.
-pub const COMPLETE: TypedTable<(), (), ()> = TypedTable::plain(
-    Table::Meta,
-    "mark of the index of messages without taps",
-    Kept::Forever("one row says that a step was done"),
-    Personal::No,
-)
-.prefixed("without_taps");
-
-#[boxed]
-pub async fn is_complete(store: &dyn RowStore) -> Result<bool, StoreError> {
-    Ok(COMPLETE.row((), ()).get(store).await?.is_some())
-}
 
 pub(super) fn id_row(account: AccountId, id: MessageId) -> TypedRow<()> {
     IDS.row((account, slot_of(id)), id)
@@ -58,7 +43,7 @@ pub(super) fn rows(
     rows
 }
 
-/// Reads on if an entry has no message, as after an erasure by version 0.5.
+/// Reads on if an entry has no message, which an erasure can leave behind.
 pub(super) async fn of_slot(
     store: &dyn RowStore,
     partition: (AccountId, Slot),
@@ -108,7 +93,5 @@ mod tests {
             &[b"without_taps", ONE, TWO],
             &[THREE],
         );
-        let mark = COMPLETE.row((), ()).key;
-        assert_key(&mark, Table::Meta, &[b"without_taps"], &[]);
     }
 }

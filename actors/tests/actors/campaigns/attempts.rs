@@ -160,7 +160,6 @@ async fn rows_wait_for_the_next_owner_of_their_originals() {
     let (dying, node) = (cluster.owner(&source), cluster.other(&source));
     instances.retain(|instance| cluster.owner(instance) != dying);
     let engine = cluster.engine(node).clone();
-    engine.convert_earlier_data().await.unwrap();
     let batches = engine.batches();
     let first = cancelled(batches, account, &source, 600).await;
     let nodes = [node, 1, 2, 3].map(|node| cluster.engine(node));
@@ -286,7 +285,7 @@ async fn tables_of_0_4_are_converted() {
         world.store.write(vec![link]).await.unwrap();
     }
 
-    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
+    world.migrate().await;
 
     assert_eq!(world.batch(first).await.attempts, [follow_up, retry]);
     assert_eq!(world.batch(follow_up).await.retries, [retry]);

@@ -146,7 +146,6 @@ async fn start_node(store: Arc<CountingStore>, channel: &Channel) -> Engine {
     gossip.spread();
     sleep(Duration::from_secs(30)).await;
     assert_eq!(engine.ownership().owned(), SHARDS);
-    assert!(engine.is_upgraded().await);
     engine
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use zajil_actors::callbacks::STORE_TIMEOUT;
 use zajil_actors::directory::NewInstance;
-use zajil_actors::engine::dispatch::{GetStoredFormat, ReportEvents, ReportStatuses};
+use zajil_actors::engine::dispatch::{ReportEvents, ReportStatuses};
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_model::message::lifecycle::Status;
@@ -44,12 +44,6 @@ impl Site {
             store,
             account,
         }
-    }
-
-    async fn upgraded() -> Self {
-        let site = Self::new().await;
-        assert!(site.cluster.engine(EDGE).is_upgraded().await);
-        site
     }
 
     async fn sender_on(&mut self, owner: u64, messages: usize) -> Sender {
@@ -125,7 +119,7 @@ impl Site {
 
 #[tokio::test(start_paused = true)]
 async fn statuses_for_one_owner_share_a_call() {
-    let mut site = Site::upgraded().await;
+    let mut site = Site::new().await;
     let sender = site.sender_on(2, 40).await;
 
     // The first status has the channel's id, so the owner's actor has to store it.
@@ -139,7 +133,7 @@ async fn statuses_for_one_owner_share_a_call() {
 
 #[tokio::test(start_paused = true)]
 async fn large_group_is_divided() {
-    let mut site = Site::upgraded().await;
+    let mut site = Site::new().await;
     let sender = site.sender_on(2, 300).await;
 
     assert_eq!(site.post(&sender, Status::Read).await, vec![Ok(()); 300]);
@@ -151,7 +145,7 @@ async fn large_group_is_divided() {
 #[tokio::test(start_paused = true)]
 async fn status_is_confirmed_only_when_it_is_stored() {
     for earlier in [None, Some(Status::Sent)] {
-        let mut site = Site::upgraded().await;
+        let mut site = Site::new().await;
         let sender = site.sender_on(2, 1).await;
         if let Some(status) = earlier {
             assert_eq!(site.post(&sender, status).await, [Ok(())]);
@@ -169,7 +163,7 @@ async fn status_is_confirmed_only_when_it_is_stored() {
 
 #[tokio::test(start_paused = true)]
 async fn slow_owner_delays_only_its_own_statuses() {
-    let mut site = Site::upgraded().await;
+    let mut site = Site::new().await;
     let (slow, other) = (site.sender_on(2, 5).await, site.sender_on(3, 5).await);
     let delay = CallFault::Delay(Duration::from_secs(60));
     site.cluster.set_fault::<ReportStatuses>(2, delay);
@@ -186,7 +180,7 @@ async fn slow_owner_delays_only_its_own_statuses() {
 
 #[tokio::test(start_paused = true)]
 async fn statuses_of_a_dead_owner_reach_the_next_one() {
-    let mut site = Site::upgraded().await;
+    let mut site = Site::new().await;
     let sender = site.sender_on(2, 5).await;
     site.cluster.kill(2);
 
@@ -197,21 +191,4 @@ async fn statuses_of_a_dead_owner_reach_the_next_one() {
     }
 
     assert_eq!(site.statuses(&sender).await, [Status::Read; 5]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn statuses_are_forwarded_alone_until_the_cluster_is_upgraded() {
-    let mut site = Site::new().await;
-    for node in 1..=3 {
-        let older = CallFault::PreviousFormat;
-        site.cluster.set_fault::<GetStoredFormat>(node, older);
-    }
-    let sender = site.sender_on(2, 5).await;
-
-    for status in [Status::Delivered, Status::Read] {
-        assert_eq!(site.post(&sender, status).await, vec![Ok(()); 5]);
-
-        assert_eq!(site.take_calls(), [0, 5]);
-        assert_eq!(site.statuses(&sender).await, [status; 5]);
-    }
 }

@@ -3,6 +3,7 @@
 use serde_json::json;
 use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_actors::directory::Account;
+use zajil_actors::directory::accounts::ACCOUNTS;
 use zajil_model::opt_outs::suppression::OptOutScope;
 
 use super::*;
@@ -71,12 +72,15 @@ async fn account_of_0_4_keeps_all_only_if_it_chose_that() {
         log.append(world.account, &line).await.unwrap();
 
         for _ in 0..2 {
-            world.engine.convert_earlier_data().await.unwrap();
+            world.migrate().await;
         }
 
-        let account = world.engine.directory().account(world.account).await;
+        let account = ACCOUNTS
+            .row((), world.account)
+            .get(world.engine.rows())
+            .await;
         assert_eq!(
-            account.unwrap().unwrap().ambiguous_scope(),
+            account.unwrap().unwrap().ambiguous_words_stop,
             expected,
             "{detail}"
         );

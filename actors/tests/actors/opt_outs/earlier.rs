@@ -24,31 +24,39 @@ async fn put_row(store: &dyn Store, account: AccountId, entry: &Suppression) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn earlier_rows_count_before_and_after_their_conversion() {
-    for converts in [false, true] {
-        let mut world = World::new(per_second(1.0)).await;
-        let (account, now) = (world.account, world.clock.now());
-        let stop = Suppression {
-            source: "reply".to_owned(),
-            ..opt_out(ANNA, now)
-        };
-        put_row(&*world.store, account, &stop).await;
-        put_row(&*world.store, account, &opt_out(BADR, now)).await;
-        if converts {
-            assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
-        }
-        world.crash_and_restart().await;
+async fn earlier_rows_count_after_the_migration() {
+    let mut world = World::new(per_second(1.0)).await;
+    let (account, now) = (world.account, world.clock.now());
+    let stop = Suppression {
+        source: "reply".to_owned(),
+        ..opt_out(ANNA, now)
+    };
+    put_row(&*world.store, account, &stop).await;
+    put_row(&*world.store, account, &opt_out(BADR, now)).await;
+    world.migrate().await;
+    world.crash_and_restart().await;
 
-        let list = world.engine.opt_outs().list();
-        assert_eq!(list.entries(account, &stop.recipient).await, Ok(vec![stop]));
-        world
-            .receive(&person(Some(ANNA), Some("SA.1")), "Hello", 0)
-            .await;
-        assert_eq!(world.lift(BADR).await, Lifted::Yes);
-        world.crash_and_restart().await;
+    let list = world.engine.opt_outs().list();
+    assert_eq!(list.entries(account, &stop.recipient).await, Ok(vec![stop]));
+    world
+        .receive(&person(Some(ANNA), Some("SA.1")), "Hello", 0)
+        .await;
+    assert_eq!(world.lift(BADR).await, Lifted::Yes);
+    world.crash_and_restart().await;
 
-        assert!(world.suppresses("SA.1").await && !world.suppresses(BADR).await);
-    }
+    assert!(world.suppresses("SA.1").await && !world.suppresses(BADR).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn damaged_earlier_row_still_stops_its_person() {
+    let mut world = World::new(per_second(1.0)).await;
+    let damaged = RowWrite::put(row_key(world.account, ANNA), vec![0xc1]);
+    world.store.write(vec![damaged]).await.unwrap();
+
+    world.migrate().await;
+    world.crash_and_restart().await;
+
+    assert!(world.suppresses(ANNA).await && !world.suppresses(BADR).await);
 }
 
 #[tokio::test(start_paused = true)]

@@ -68,10 +68,6 @@ impl BatchInstances for Listeners {
     }
 
     /// These instances have no rows that they could replace.
-    async fn is_upgraded(&self) -> Result<bool, StoreError> {
-        Ok(false)
-    }
-
     async fn renew_rows(&self, _instance: InstanceId, _rows: RenewedRows) -> Result<(), Problem> {
         Err(problem::instance_silent())
     }

@@ -209,7 +209,7 @@ async fn millions_of_contacts_get_new_partitions() {
     let (account, contacts) = (node.account("acme").await.id, &node.contacts);
     let key =
         |name: &str, rest: &[u8]| [name.as_bytes(), &account.get().to_be_bytes(), rest].concat();
-    contacts.recount(&[account]).await.unwrap();
+    contacts.recount(&[account], &|_| {}).await.unwrap();
     let count = RowKey::new(Table::Meta, key("contacts", &[]), 0_u64.to_be_bytes());
     let many = RowWrite::put(count, 8_000_000_u64.to_be_bytes().to_vec());
     node.store.write(vec![many]).await.unwrap();

@@ -70,7 +70,6 @@ async fn retried(server: &TestServer) -> (BatchId, BatchId) {
 #[tokio::test(start_paused = true)]
 async fn retries_of_a_batch_and_its_cancelled_follow_up_send_once() {
     let server = TestServer::new().await;
-    server.engine.convert_earlier_data().await.unwrap();
     for (outcome, is_first_retried_first) in
         [("cancelled", true), ("cancelled", false), ("all", true)]
     {

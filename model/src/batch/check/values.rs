@@ -10,16 +10,15 @@ pub enum ValueCheck {
     Keep,
     /// The check replaces the rows of the contacts that have changed.
     Renew,
-    /// The batch pauses at its start if a contact has changed. Nodes of 0.7 cannot replace a row, so
-    /// this applies until the cluster is upgraded, and to a batch that is still in such a pause.
+    /// The batch was stored in a pause for changed values, and stays there while a contact differs.
     Pause,
 }
 
 impl BatchRecord {
     /// `has_sent` says whether a message of the batch has left. From then on, all its people get the
     /// values of the same moment.
-    pub fn value_check(&self, is_upgraded: bool, has_sent: bool) -> ValueCheck {
-        if is_upgraded && !self.is_paused_by_values() {
+    pub fn value_check(&self, has_sent: bool) -> ValueCheck {
+        if !self.is_paused_by_values() {
             if self.follows_values() && !has_sent {
                 return ValueCheck::Renew;
             }

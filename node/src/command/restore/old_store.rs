@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use zajil_actors::batch::batches_with_groups;
 use zajil_actors::directory::stored_accounts;
 use zajil_actors::engine::tables;
+use zajil_actors::migration;
 use zajil_actors::opt_outs::OptOutList;
 use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_contract::operations::{
@@ -18,12 +19,13 @@ use zajil_contract::route::Fields;
 use zajil_contract::time::ApiTime;
 use zajil_model::id::AccountId;
 use zajil_model::restore::OUTCOMES_SOURCE;
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Clock, Timestamp};
 use zajil_node_cli::client::Client;
 use zajil_node_cli::output::{self, shown_time};
 use zajil_node_cli::progress::Progress;
-use zajil_storage::Store;
+use zajil_node_host::clock::SystemClock;
 use zajil_storage::transfer::{held_row_key, last_restore_row_key};
+use zajil_storage::{Store, StoreError};
 
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
 const REQUESTS_AT_ONCE: usize = 500;
@@ -57,12 +59,16 @@ pub async fn carry_over(
         );
     }
     note(client, "folder", false).await?;
+    let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
+    let damage = migration::in_old_folder(&old, &clock).await;
     let total = if let Some(why) = obstacle(&state, &*old, last_backup).await? {
         output::warning(&format!(
             "{why}: only opt-outs and erasures are carried over"
         ));
         warn_of_deletions(&*old, &accounts).await?;
-        requests(client, &old, &accounts).await?
+        let total = requests(client, &old, &accounts).await?;
+        require_whole(&damage)?;
+        total
     } else {
         if state.in_database {
             output::warning(
@@ -72,7 +78,7 @@ pub async fn carry_over(
                  users",
             );
         }
-        Box::pin(everything(client, &old, &accounts, contacts)).await?
+        Box::pin(everything(client, &old, &accounts, contacts, damage)).await?
     };
     note(client, "folder", true).await?;
     Ok(total)
@@ -119,8 +125,10 @@ async fn everything(
     store: &Arc<dyn Store>,
     accounts: &[AccountId],
     contacts: Contacts,
+    damage: Vec<StoreError>,
 ) -> Result<CarriedOver> {
     let mut old = OldStore::open(&**store).await?;
+    old.damage.extend(damage);
     old.contacts = contacts;
     let (mut total, mut done) = (CarriedOver::default(), 0);
     let mut progress = Progress::new(None, "messages and rows compared");
@@ -162,13 +170,7 @@ async fn everything(
             shown_time(ApiTime(at))
         ));
     }
-    if let Some(error) = old.damage.first() {
-        bail!(
-            "a part of the folder cannot be read ({error}), and the rest is carried over; \
-             `zajil restore release --yes` treats the unreadable part as if you did not have the \
-             folder"
-        );
-    }
+    require_whole(&old.damage)?;
     note(client, OUTCOMES_SOURCE, true).await?;
     if contacts == Contacts::CarriedOver {
         note(client, CONTACTS_SOURCE, true).await?;
@@ -184,6 +186,17 @@ async fn everything(
         ));
     }
     Ok(total)
+}
+
+fn require_whole(damage: &[StoreError]) -> Result<()> {
+    if let Some(error) = damage.first() {
+        bail!(
+            "a part of the folder cannot be read ({error}), and the rest is carried over; \
+             `zajil restore release --yes` treats the unreadable part as if you did not have the \
+             folder"
+        );
+    }
+    Ok(())
 }
 
 pub(super) async fn note(

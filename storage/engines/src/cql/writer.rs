@@ -41,10 +41,9 @@ const WRITE_BYTES: usize = 512 << 10;
 /// Maximum number of records in a write. A group with 80 numbers has 250 in a second.
 const WRITE_RECORDS: usize = 1_024;
 
-/// The tables of contacts. Their rows were written with conditions until the cluster was upgraded
-/// from 0.7, and such writes carry the clock of a database server. So the log writes these rows with
-/// timestamps that are [`LEAD_MICROS`] ahead. It then replaces every conditional write, even one that
-/// a frozen node sends later. A row that the log has written here must change only through the log.
+/// The tables of contacts. Older rows in them were written with conditions, and such writes carry
+/// the clock of a database server. So the log writes these rows with timestamps that are
+/// [`LEAD_MICROS`] ahead. A row that the log has written here must change only through the log.
 const FORMERLY_CONDITIONAL: [Table; 3] = [Table::Contacts, Table::UniqueNames, Table::Meta];
 
 /// An hour is far more than the clock of a node may differ from that of its database.

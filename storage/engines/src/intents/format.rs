@@ -100,7 +100,7 @@ impl Plan {
 pub(super) struct Lock {
     pub(super) intent: IntentId,
     old_value: Option<Vec<u8>>,
-    /// Shows whether a node of version 0.7 has replaced the row's value in spite of the lock.
+    /// Shows whether a writer that knows no locks has replaced the row's value.
     checksum: u64,
     /// The row then keeps its old value until the lock is removed.
     is_deletion: bool,

@@ -5,24 +5,21 @@ use zajil_model::id::AccountId;
 use zajil_storage::{DiskPressure, RowStore, StoreError};
 use zajil_tasks::boxed;
 
-use super::{COMPLETE, rows};
+use super::rows;
 use crate::inbound::tables;
 use crate::inbound::tables::{ALL_INSTANCES, MESSAGES, SLOTS, Slot};
 
-/// Indexes the recent messages that version 0.5 has stored. Call this only when no node of that
-/// version is left. A second call does no harm.
+/// Indexes the recent messages that version 0.5 has stored. A second call does no harm.
 #[boxed]
-pub async fn complete(store: &dyn RowStore, accounts: &[AccountId]) -> Result<(), StoreError> {
-    for &account in accounts {
-        let days = tables::days(store, account, None).await?;
-        for day in days.into_iter().rev().take(COMPLETED_DAYS) {
-            let slots = SLOTS.scan((account, day, ALL_INSTANCES));
-            for (slot, ()) in slots.entries(store).await? {
-                index_slot(store, account, slot).await?;
-            }
+pub async fn complete(store: &dyn RowStore, account: AccountId) -> Result<(), StoreError> {
+    let days = tables::days(store, account, None).await?;
+    for day in days.into_iter().rev().take(COMPLETED_DAYS) {
+        let slots = SLOTS.scan((account, day, ALL_INSTANCES));
+        for (slot, ()) in slots.entries(store).await? {
+            index_slot(store, account, slot).await?;
         }
     }
-    COMPLETE.row((), ()).set(store, &()).await
+    Ok(())
 }
 
 /// Number of the days that [`complete`] indexes: all that the week of the list of replies touches.

@@ -62,7 +62,12 @@ async fn batch_of_an_earlier_version_counts_before_retention_runs() {
     clock.set_ahead_by(100 * DAY);
     delete_messages(&world).await;
 
-    world.engine.reports().keep_earlier_totals().await.unwrap();
+    world
+        .engine
+        .reports()
+        .keep_earlier_totals_of(world.account)
+        .await
+        .unwrap();
 
     assert_eq!(totals(&world, PeriodScope::All, None).await.total(), 3);
     keep(&world).await;

@@ -53,7 +53,7 @@ async fn recount_corrects_every_kind_of_lost_row() {
         shop.without(is_lost, shop.contacts.clear_group(shop.account, 2))
             .await;
 
-        assert_eq!(shop.recount().await, Ok(true));
+        assert_eq!(shop.recount().await, Ok(()));
 
         let are_contacts_lost = place == 5;
         let expected = if are_contacts_lost {

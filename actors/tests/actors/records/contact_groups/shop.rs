@@ -46,8 +46,8 @@ impl Shop {
         shop
     }
 
-    pub(super) async fn recount(&self) -> Result<bool, EngineError> {
-        self.contacts.recount(&[self.account]).await
+    pub(super) async fn recount(&self) -> Result<(), EngineError> {
+        self.contacts.recount(&[self.account], &|_| {}).await
     }
 
     pub(super) async fn on_database() -> Self {

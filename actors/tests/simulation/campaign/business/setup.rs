@@ -62,9 +62,6 @@ impl Business {
         let made = world.ask(NodeId(1), SET_UP_TIMEOUT, move |engine| async move {
             let paces = vec![PaceSpec::per_second(RATE); NUMBERS];
             let (account, instances) = create_instances(&engine, paces).await;
-            // Until a node has run this, each request for a retry reads all batches of the account.
-            let converted = engine.convert_earlier_data().await;
-            converted.expect("a new store is converted");
             set_limits(&engine, &instances).await;
             add_webhook(&engine, account).await;
             let drafts = create_drafts(&engine, account, &offer(&plan, &instances)).await;

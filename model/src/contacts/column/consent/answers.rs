@@ -105,23 +105,6 @@ impl Answers {
         self.only(&Answer::is_yes)
     }
 
-    pub fn forget_origins(&mut self) {
-        for answer in &mut self.0 {
-            answer.origins = Origins::NONE;
-        }
-    }
-
-    /// Version 0.7 would drop an answer that it cannot read, and then send marketing.
-    pub fn make_readable_for_0_7(&mut self) {
-        for answer in self
-            .0
-            .iter_mut()
-            .filter(|own| own.reply == Reply::NeverAsked)
-        {
-            answer.reply = Reply::Unclear;
-        }
-    }
-
     /// Returns the stop marks.
     #[must_use]
     pub fn marks(&self) -> Self {

@@ -1,7 +1,6 @@
 //! Writes the backlogs of this node's shards to the index of people.
 
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 

@@ -76,12 +76,10 @@ fn abandoned_writes_are_committed_if_decided_and_rolled_back_otherwise() {
         let committed = db.write_if(&db.statements.earlier_intents.decide, commit);
         assert!(committed.await.unwrap());
 
-        let early = finish_abandoned(db).await.unwrap();
-        keyspace.clock.later(ABANDONED_TIMEOUT);
-        let late = finish_abandoned(db).await.unwrap();
-        let again = finish_abandoned(db).await.unwrap();
+        let first = finish_each(db).await.unwrap();
+        let again = finish_each(db).await.unwrap();
 
-        assert_eq!((early, late, again), (0, 4, 0));
+        assert_eq!((first, again), (4, 0));
         assert_eq!(present(db, &single).await, [true; 2]);
         assert_eq!(present(db, &open).await, [false; 3]);
         assert_eq!(present(db, &decided).await, [true; 3]);

@@ -101,8 +101,6 @@ impl AccountDeletion {
             account.deleted_at = Some(now);
             account.stop_words.clear();
             account.opt_out_confirmation = None;
-            // Leaves nothing for the conversion of earlier data, which could not change the row.
-            account.choose_ambiguous_scope(account.ambiguous_scope());
             let name = NAMES.row(account.name.clone(), ());
             Ok(Change::Put(vec![name.delete()]))
         };

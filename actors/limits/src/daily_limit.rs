@@ -34,9 +34,9 @@ use zajil_tasks::boxed;
 mod blocks;
 pub mod change;
 pub mod counted_people;
-pub mod earlier;
 pub mod holdings;
 pub mod journal;
+pub mod shares;
 pub mod stored;
 
 /// Accounts whose numbers are cached, in up to 120 kB each. Only a new count needs them.

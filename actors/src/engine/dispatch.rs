@@ -74,7 +74,7 @@ requests! {
     webhooks::current_progress::GetProgress,
     callbacks::opt_outs::confirmation::ClaimConfirmations,
     daily_limit::change::CountPeople,
-    daily_limit::earlier::GetPeopleOfShare,
+    daily_limit::shares::GetPeopleOfShare,
     engine::shards::accept_shard::AcceptShard,
     channel_management::support::SupportsChannel,
     opt_outs::apply::ApplyConsents,

@@ -13,7 +13,7 @@ use crate::engine::Engine;
 use crate::inbound::without_taps;
 use crate::rows::TypedTable;
 use crate::runtime::shard_router::merge_singles;
-use crate::{batch, daily_limit, directory, inbound, marketing_cap, opt_outs};
+use crate::{batch, directory, inbound, marketing_cap, opt_outs};
 
 /// All nodes wait for these steps, so their time must not grow with the messages or the contacts of
 /// the last release.
@@ -51,14 +51,11 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
             marketing_cap::earlier::close_pages(store, account.id, now)
         })
     }),
-    Step::new(10, "keeping the counts of the daily limit", |task, ()| {
-        daily_limit::earlier::keep_shares(task.rows(), task.data.clock.now())
-    }),
 ];
 
 pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
-    Step::new(11, "counting contacts", count_contacts).unless(ALL_RECOUNTED),
-    Step::new(12, "listing old rows for the retention", |task, _| {
+    Step::new(10, "counting contacts", count_contacts).unless(ALL_RECOUNTED),
+    Step::new(11, "listing old rows for the retention", |task, _| {
         task.data.store.find_earlier_partitions()
     }),
     Step::new(
@@ -68,7 +65,7 @@ pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
     ),
 ];
 
-pub(crate) const EARLIER_TOTALS: u32 = 13;
+pub(crate) const EARLIER_TOTALS: u32 = 12;
 
 /// `C` is what the step gets besides the store.
 pub(super) struct Step<C> {

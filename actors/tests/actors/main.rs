@@ -14,6 +14,7 @@ mod held;
 mod instances;
 mod media;
 mod messages;
+mod migration;
 mod opt_outs;
 mod records;
 mod replies;

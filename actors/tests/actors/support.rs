@@ -148,6 +148,12 @@ impl World {
         self.engine = start(&self.store, &self.clock, &self.whatsapp).await;
     }
 
+    /// Converts the rows that a test has stored in an earlier form.
+    pub(crate) async fn migrate(&self) {
+        let damage = zajil_actors::migration::in_old_folder(&self.store, &self.clock).await;
+        assert_eq!(damage, []);
+    }
+
     /// Creates another instance with the same pace as the first one.
     pub(crate) async fn add_instance(&self, name: &str) -> Arc<Instance> {
         let new = simulated(name, self.instance.pace.clone());

@@ -19,7 +19,8 @@ const EVERYBODY: &str = "phone,name\n+966501110001,Ann\n+966501110002,Bob\n+9665
 /// Has everybody in group 1.
 async fn server() -> TestServer {
     let server = TestServer::new().await;
-    assert_eq!(server.engine.recount_contacts().await, Ok(true));
+    let recounted = server.engine.contacts().recount(&[], &|_| {}).await;
+    assert_eq!(recounted, Ok(()));
     import(&server, "?group_id=1", EVERYBODY).await;
     server
 }

@@ -18,7 +18,6 @@ pub struct InboundQuery<'a> {
     pub first: Day,
     /// `None` includes messages whose ids are ahead of the clock.
     pub last: Option<Day>,
-    pub today: Day,
 }
 
 /// Returns at most `limit` messages with ids below `before`, newest first.

@@ -1,17 +1,18 @@
-//! Rows get the current values of their contacts: through crashes, and during an upgrade.
+//! Rows get the current values of their contacts, also through crashes.
 
 use std::time::Duration;
 
 use tokio::time::sleep;
-use zajil_actors::batch::{KeptPeople, Provenance, Revision};
-use zajil_actors::engine::dispatch::GetStoredFormat;
+use zajil_actors::batch::store::BATCHES;
+use zajil_actors::batch::{KeptPeople, Progress, Provenance, Revision};
+use zajil_model::batch::check::{CheckPause, Checked};
+use zajil_model::batch::machine::Event;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::time::Clock as _;
 
 use crate::support::fast_forward;
-use crate::support::test_cluster::{CallFault, TestCluster};
 use shop::{Nodes, Reminder, Shop, opens_soon, reminder};
 
 pub(crate) mod shop;
@@ -40,25 +41,35 @@ impl Shop {
         }
     }
 
-    /// Returns a reminder that was paused beside a node of 0.7. The cluster is upgraded by now.
-    async fn paused_during_upgrade() -> (Self, BatchId) {
-        let older = |cluster: &_| set_format(cluster, CallFault::PreviousFormat);
-        let shop = Self::open_with(true, 3, older).await;
+    /// Returns a reminder in the pause that version 0.7 has stored for a changed value.
+    async fn paused_by_values() -> (Self, BatchId) {
+        let mut shop = Self::open(false, 3).await;
         let id = shop.outdated_reminder().await;
-        sleep(Duration::from_secs(10)).await;
-        if let Nodes::Three(cluster) = &shop.nodes {
-            set_format(cluster, CallFault::Delay(Duration::ZERO));
-        }
+        let draft = shop.record(id).await;
+        let (at, progress) = (draft.start_at().unwrap(), Progress::default());
+        let started = draft
+            .on(&Event::StartTime, progress, at)
+            .unwrap()
+            .unwrap()
+            .record;
+        let checked = Event::Checked(Checked {
+            revision: started.life().revision,
+            began_at: at,
+            refusal: None,
+            pause: Some(CheckPause::ValuesChanged(1)),
+        });
+        let paused = started.on(&checked, progress, at).unwrap().unwrap().record;
+        BATCHES
+            .row(shop.account, id)
+            .set(shop.nodes.store(), &paused)
+            .await
+            .unwrap();
+        shop.crash(id, false).await;
         sleep(Duration::from_secs(30)).await;
-        assert!(shop.nodes.engine().is_upgraded().await);
         assert!(shop.record(id).await.is_paused_by_values());
         assert_eq!(shop.nodes.whatsapp().frames().len(), 0);
         (shop, id)
     }
-}
-
-fn set_format(cluster: &TestCluster, fault: CallFault) {
-    (1..=3).for_each(|node| cluster.set_fault::<GetStoredFormat>(node, fault));
 }
 
 #[tokio::test(start_paused = true)]
@@ -146,7 +157,7 @@ async fn cancel_at_any_moment_of_the_renewal_holds() {
 
 #[tokio::test(start_paused = true)]
 async fn pause_of_0_7_outlasts_the_upgrade_and_resume_sends_old_values() {
-    let (shop, id) = Shop::paused_during_upgrade().await;
+    let (shop, id) = Shop::paused_by_values().await;
 
     shop.command(id, BatchCommand::Resume).await;
 
@@ -155,7 +166,7 @@ async fn pause_of_0_7_outlasts_the_upgrade_and_resume_sends_old_values() {
 
 #[tokio::test(start_paused = true)]
 async fn renewing_a_campaign_in_that_pause_starts_a_new_one() {
-    let (shop, id) = Shop::paused_during_upgrade().await;
+    let (shop, id) = Shop::paused_by_values().await;
     let batches = shop.nodes.engine().batches();
     let old = batches.replaceable(&shop.record(id).await).await.unwrap();
     let revision = Revision {

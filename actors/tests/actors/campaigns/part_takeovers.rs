@@ -80,6 +80,7 @@ async fn batch_whose_creation_was_interrupted_is_sent() {
     record.id = id;
     let first_row = store::BATCHES.row(world.account, id).put(&record);
     world.store.write(vec![first_row]).await.unwrap();
+    world.migrate().await;
 
     upload(&world, id, 0, 3).await;
     run_command(&world, id, BatchCommand::Start).await;

@@ -86,7 +86,6 @@ pub(crate) async fn inbound_page(
         instances: &instances.iter().map(|instance| instance.id).collect(),
         first: Day(today.0 - 100),
         last: None,
-        today,
     };
     let count = inbound::count(engine.rows(), query, usize::MAX / 2).await;
     let page = inbound::list(engine.rows(), query, None, limit).await;

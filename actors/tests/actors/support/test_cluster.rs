@@ -60,8 +60,6 @@ type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallFault {
     Delay(Duration),
-    /// Responds as a node of version 0.7 does to the question for its stored format.
-    PreviousFormat,
 }
 
 #[derive(Debug)]
@@ -72,12 +70,8 @@ impl CallHandler for NotingCalls {
     async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
         self.1.lock().push((self.0, call.method));
         let fault = self.3.lock().get(&(self.0, call.method)).copied();
-        match fault {
-            Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
-            Some(CallFault::PreviousFormat) => {
-                return Reply::Ok(rmp_serde::to_vec(&7).unwrap().into());
-            }
-            None => {}
+        if let Some(CallFault::Delay(time)) = fault {
+            tokio::time::sleep(time).await;
         }
         self.2.serve(from, call).await
     }

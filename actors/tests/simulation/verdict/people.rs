@@ -70,7 +70,6 @@ async fn read(engine: Engine, account: AccountId, ids: BTreeSet<InstanceId>) -> 
         instances: &ids,
         first: Day(today.0 - 1),
         last: None,
-        today,
     };
     let records = inbound::list(engine.rows(), query, None, ALL).await.ok()?;
     let mut stored: Vec<_> = records

@@ -47,19 +47,9 @@ pub(crate) struct Shop {
 impl Shop {
     /// Each customer owes 100, and reads Arabic.
     pub(crate) async fn open(is_cluster: bool, customers: u64) -> Self {
-        Self::open_with(is_cluster, customers, |_| {}).await
-    }
-
-    /// `prepare` gets the cluster before its nodes have joined.
-    pub(crate) async fn open_with(
-        is_cluster: bool,
-        customers: u64,
-        prepare: impl Fn(&TestCluster),
-    ) -> Self {
         let ((faults, store), clock) = (store_with_faults(), Arc::new(WrongClock::new()));
         let (account, instance, nodes) = if is_cluster {
             let cluster = TestCluster::starting_at(store, clock.clone(), 3).await;
-            prepare(&cluster);
             cluster.wait_until_balanced().await;
             let account = cluster.account().await;
             let instance = cluster.instance(account, "shop", per_second(20.0)).await;

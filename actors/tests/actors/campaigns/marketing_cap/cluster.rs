@@ -1,7 +1,7 @@
 //! Nodes take the places of the same people at the same time. The pages of version 0.4 count too.
 
 use sha2::{Digest as _, Sha256};
-use zajil_actors::engine::dispatch::ChangePlaces;
+use zajil_actors::migration;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_model::people::address::Address;
@@ -75,14 +75,12 @@ async fn nodes_in_lockstep_fill_the_cap_exactly() {
     let mut cluster = TestCluster::on(store, 3).await;
     let (_, numbers) = set_up(&cluster, "3/7d").await;
     send_offers(&mut cluster, &numbers[..1]).await;
-    cluster.take_calls::<ChangePlaces>();
     // So each node reads only after all have written.
     faults.delay_writes(Duration::from_millis(20));
 
     send_offers(&mut cluster, &numbers).await;
 
     assert_eq!(received(&cluster.whatsapp), [(3, PEOPLE)]);
-    assert_eq!(cluster.take_calls::<ChangePlaces>(), [0; 0]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -90,6 +88,8 @@ async fn pages_of_0_4_count_and_are_then_deleted() {
     let mut cluster = TestCluster::new(3).await;
     let (account, numbers) = set_up(&cluster, "3/7d").await;
     store_pages(&cluster, account).await;
+    let damage = migration::in_old_folder(&cluster.store, &cluster.clock).await;
+    assert_eq!(damage, []);
 
     send_offers(&mut cluster, &numbers).await;
 

@@ -233,6 +233,26 @@ fn last_number(bytes: &[u8]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cql::testing::TestKeyspace;
+
+    #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
+    fn entry_in_the_partition_of_its_person_is_found() {
+        TestKeyspace::with(async |keyspace| {
+            let entry = IndexEntry {
+                person: 0x0000_0007_1234_5678,
+                id: MessageId::new(3).unwrap(),
+                lsn: 1,
+                stored_since: Timestamp::from_micros(1),
+                ttl: 0,
+            };
+            put(&keyspace.db, &[entry.row(7)]).await.unwrap();
+
+            let found = ids_of(&keyspace.db, entry.person, BTreeSet::new(), 0..9).await;
+
+            assert_eq!(found, Ok(Some(vec![entry.id])));
+        });
+    }
 
     #[test]
     fn stored_partitions_stay_the_same() {

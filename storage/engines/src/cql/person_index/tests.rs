@@ -36,12 +36,6 @@ fn person(number: u64) -> Address {
 impl Owner {
     /// Takes the shards over, as after a crash.
     async fn of(keyspace: &TestKeyspace, numbers: u64) -> Self {
-        let owner = Self::before_upgrade(keyspace, numbers).await;
-        owner.store.on_upgraded();
-        owner
-    }
-
-    async fn before_upgrade(keyspace: &TestKeyspace, numbers: u64) -> Self {
         let store = keyspace.store().await;
         let instances = Vec::from_iter((1..=numbers).filter_map(InstanceId::new));
         for some in instances.chunks(16) {
@@ -147,8 +141,7 @@ async fn check_filling(keyspace: &TestKeyspace) {
     assert_eq!(earlier.find(0).await, ids, "from memory");
     earlier.store.close().await.unwrap();
 
-    // Its entries have the form of version 0.7, and those of the next owner have the new one.
-    let crashing = Owner::before_upgrade(keyspace, 1).await;
+    let crashing = Owner::of(keyspace, 1).await;
     for _ in 0..3 {
         assert_eq!(crashing.find(0).await, ids, "from the shard");
         let shared = &crashing.store.shared;

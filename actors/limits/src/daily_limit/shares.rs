@@ -1,37 +1,18 @@
-//! Begins the count of a business with the people whom its numbers have counted in their shares.
+//! Begins the count of a business with the people whom its numbers have counted by themselves.
 //!
-//! Before format 4, each number counted by itself in an equal share of the limit. These rows expire
-//! after a day, so they are read only during the days after a migration.
+//! A number has such a count, called its *share*, while it knows no limit.
 
 use zajil_actors_records::directory::stored_instances;
 use zajil_actors_runtime::EngineError;
-use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, read_all};
+use zajil_actors_runtime::rows::read_all;
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::first_contacts::COUNTED_FOR;
 use zajil_model::instance::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, StoreError, Table};
-use zajil_tasks::boxed;
+use zajil_storage::StoreError;
 
 use super::stored::Changed;
 use super::{Business, DailyLimits, Numbers, counted_people};
-
-pub const SHARES_UNTIL: TypedTable<(), (), Timestamp> = TypedTable::new(
-    Table::Meta,
-    "end of the shares of the daily limit",
-    Kept::Forever("a store has at most one such row"),
-    Personal::No,
-)
-.prefixed("shares_until");
-
-/// Lets new counts begin with the shares, for as long as a person in a share can count.
-#[boxed]
-pub async fn keep_shares(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
-    // Twice, because the clock of another node may have been ahead.
-    let until = now + COUNTED_FOR * 2;
-    SHARES_UNTIL.row((), ()).set(store, &until).await
-}
 
 owner_request!(
     /// Goes to the owner of the instance, because only that is certain to see all its rows.
@@ -56,10 +37,6 @@ impl DailyLimits {
     ) -> Result<BusinessCount, EngineError> {
         let router = &self.node.shard_router;
         let (mut count, mut reads) = (BusinessCount::default(), Vec::new());
-        let until = SHARES_UNTIL.row((), ()).get(&*self.node.store).await?;
-        if until < Some(self.node.clock.now()) {
-            return Ok(count);
-        }
         for id in self.numbers_of(business).await? {
             reads.push(router.execute(id.shard(), GetPeopleOfShare(id), self));
         }

@@ -49,7 +49,7 @@ pub struct Config {
     pub link: SocketAddr,
     /// Address of the API. `None` if it is not published to other nodes.
     pub api: Option<SocketAddr>,
-    /// Number of shards: [`SHARDS`], or those of fewer whole groups in a simulation.
+    /// Number of shards: [`SHARDS`], or those of fewer groups in a simulation.
     pub shards: u16,
     pub renewals: RenewalMode,
 }

@@ -13,7 +13,7 @@ use parking_lot::RwLock;
 use tokio::sync::Notify;
 use zajil_model::cluster::lease::send_check::check_send;
 use zajil_model::cluster::lease::{Lease, NodeId};
-use zajil_model::cluster::shard_group::ShardGroup;
+use zajil_model::cluster::shard_group::{GROUP_SHARDS, GROUPS, ShardGroup};
 use zajil_model::id::{Epoch, SHARDS, Shard};
 use zajil_model::time::Mono;
 
@@ -51,7 +51,7 @@ struct SharedOwnership {
     count: u16,
     /// Time until which this node may send, in nanoseconds of its monotonic clock.
     send_until: AtomicU64,
-    shards: RwLock<Box<[ShardEntry]>>,
+    groups: RwLock<Box<[GroupEntry]>>,
     nodes: RwLock<BTreeSet<NodeId>>,
     /// The nodes that have stepped aside.
     aside: RwLock<BTreeSet<NodeId>>,
@@ -60,14 +60,12 @@ struct SharedOwnership {
     unreachable: Notify,
 }
 
-/// Known state of a shard. `epoch` is the epoch under which this node holds the shard, or else the
+/// Known state of a group. `epoch` is the epoch under which this node holds the group, or else the
 /// highest epoch that this node has seen.
 #[derive(Clone, Copy, Debug)]
-struct ShardEntry {
+struct GroupEntry {
     epoch: Epoch,
     state: LocalShardState,
-    /// Whether this node holds the shard as a single. Without meaning if it does not hold it.
-    is_single: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,15 +80,7 @@ enum LocalShardState {
     Closing,
 }
 
-impl ShardEntry {
-    const fn group(&self, shard: Shard) -> ShardGroup {
-        if self.is_single {
-            ShardGroup::single(shard)
-        } else {
-            ShardGroup::of(shard)
-        }
-    }
-
+impl GroupEntry {
     const fn held_epoch(&self) -> Option<Epoch> {
         match self.state {
             LocalShardState::Opening
@@ -139,16 +129,15 @@ impl Ownership {
 
     /// Like [`Self::shared`], with fewer shards for tests.
     pub fn of_shards(node: NodeId, count: u16) -> Self {
-        let unowned = ShardEntry {
+        let unowned = GroupEntry {
             epoch: Epoch(0),
             state: LocalShardState::Unowned,
-            is_single: false,
         };
         Self(Arc::new(OwnershipInner::Shared(SharedOwnership {
             node,
             count,
             send_until: AtomicU64::new(0),
-            shards: RwLock::new(vec![unowned; usize::from(SHARDS)].into()),
+            groups: RwLock::new(vec![unowned; usize::from(GROUPS)].into()),
             nodes: RwLock::default(),
             aside: RwLock::default(),
             changes: ChangeNotifier::default(),
@@ -248,12 +237,9 @@ impl Ownership {
         let Some(shared) = self.cluster() else {
             return SHARDS;
         };
-        let shards = shared.shards.read();
+        let is_local = |entry: &&GroupEntry| matches!(entry.location(), ShardLocation::Local(_));
         // There are fewer than 2^16 shards.
-        shards
-            .iter()
-            .filter(|entry| matches!(entry.location(), ShardLocation::Local(_)))
-            .count() as u16
+        shared.groups.read().iter().filter(is_local).count() as u16 * GROUP_SHARDS
     }
 
     /// Returns a listener for changes of shard owners from now on.
@@ -281,7 +267,7 @@ impl Ownership {
     /// Records the owner that another node named. This is only a hint. It is ignored if this node
     /// holds the shard, or if it already knows the owner under this epoch or a higher one.
     pub fn on_redirect(&self, shard: Shard, owner: Option<NodeId>, epoch: Epoch) {
-        self.on_owner_read(ShardGroup::single(shard), owner, epoch);
+        self.on_owner_read(ShardGroup::of(shard), owner, epoch);
     }
 
     fn cluster(&self) -> Option<&SharedOwnership> {
@@ -339,10 +325,9 @@ impl Ownership {
 
     /// Records that this node acquired the group and is opening it.
     pub(crate) fn opening(&self, group: ShardGroup, epoch: Epoch) {
-        let opening = ShardEntry {
+        let opening = GroupEntry {
             epoch,
             state: LocalShardState::Opening,
-            is_single: group.is_single(),
         };
         self.change(group, |entry| *entry = opening);
     }
@@ -386,11 +371,10 @@ impl Ownership {
         let Some(shared) = self.cluster() else {
             return BTreeMap::new();
         };
-        let shards = shared.shards.read();
-        Shard::all()
-            .zip(shards.iter().take(usize::from(shared.count)))
-            .filter(|(shard, entry)| entry.group(*shard).first() == *shard)
-            .filter_map(|(shard, entry)| Some((entry.group(shard), entry.held_epoch()?)))
+        let groups = shared.groups.read();
+        ShardGroup::all()
+            .zip(groups.iter().take(usize::from(shared.count / GROUP_SHARDS)))
+            .filter_map(|(group, entry)| Some((group, entry.held_epoch()?)))
             .collect()
     }
 
@@ -410,12 +394,9 @@ impl Ownership {
         let Some(shared) = self.cluster() else {
             return vec![ShardLocation::Local(Epoch(0)); usize::from(shards)];
         };
-        let entries = shared.shards.read();
-        entries
-            .iter()
-            .take(usize::from(shards))
-            .map(ShardEntry::location)
-            .collect()
+        let groups = shared.groups.read();
+        let locate = |shard| groups[usize::from(shard / GROUP_SHARDS)].location();
+        (0..shards).map(locate).collect()
     }
 
     fn set_state(&self, group: ShardGroup, epoch: Epoch, state: LocalShardState) -> bool {
@@ -431,18 +412,16 @@ impl Ownership {
         changed
     }
 
-    fn change(&self, group: ShardGroup, mut change: impl FnMut(&mut ShardEntry)) {
+    fn change(&self, group: ShardGroup, change: impl FnOnce(&mut GroupEntry)) {
         let Some(shared) = self.cluster() else {
             return;
         };
-        let (mut shards, mut changed) = (shared.shards.write(), false);
-        for shard in group.shards() {
-            let entry = &mut shards[usize::from(shard.number())];
-            let before = (entry.epoch, entry.state);
-            change(entry);
-            changed |= before != (entry.epoch, entry.state);
-        }
-        drop(shards);
+        let mut groups = shared.groups.write();
+        let entry = &mut groups[usize::from(group.number())];
+        let before = (entry.epoch, entry.state);
+        change(entry);
+        let changed = before != (entry.epoch, entry.state);
+        drop(groups);
         if changed {
             shared.changes.another();
         }
@@ -450,10 +429,7 @@ impl Ownership {
 }
 
 pub(crate) fn count_shards<'a>(groups: impl IntoIterator<Item = &'a ShardGroup>) -> usize {
-    groups
-        .into_iter()
-        .map(|group| usize::from(group.size()))
-        .sum()
+    groups.into_iter().count() * usize::from(GROUP_SHARDS)
 }
 
 impl SharedOwnership {
@@ -461,8 +437,8 @@ impl SharedOwnership {
         Mono::from_nanos(self.send_until.load(Ordering::Acquire))
     }
 
-    fn entry(&self, shard: Shard) -> ShardEntry {
-        self.shards.read()[usize::from(shard.number())]
+    fn entry(&self, shard: Shard) -> GroupEntry {
+        self.groups.read()[usize::from(shard.number() / GROUP_SHARDS)]
     }
 }
 

@@ -1,5 +1,5 @@
-//! Reconciles the groups of this node with their rows in the store: acquires, hands over, merges or
-//! drops groups.
+//! Reconciles the groups of this node with their rows in the store: acquires, hands over or drops
+//! groups.
 //!
 //! The reconciler receives no commands. It reads the rows after each relevant event, and lets
 //! [`plan`](zajil_model::cluster::placement::plan) decide. If a task fails, the next plan contains its group
@@ -17,14 +17,12 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use zajil_model::cluster::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::cluster::lease::{LeaseRow, NodeId, NodeState};
-use zajil_model::cluster::placement::merge::singles_of;
 use zajil_model::cluster::placement::plan::{
     ClusterView, RECHECK_INTERVAL, ShardPlan, ShardPlanner, ShardStep,
 };
 use zajil_model::cluster::placement::unresponsive::UnresponsiveNodes;
 use zajil_model::cluster::shard_group::ShardGroup;
 
-use crate::earlier;
 use crate::membership::{MembershipView, PeerUpdate};
 use crate::ownership::{ShardLocation, count_shards};
 use crate::state::ClusterState;
@@ -32,7 +30,6 @@ use crate::state::ClusterState;
 mod acquire;
 mod clock_check;
 mod hand_over;
-mod merge;
 mod offer;
 mod progress;
 mod revoke;
@@ -50,8 +47,8 @@ use tasks::TaskQueue;
 /// reads only limit the harm of a missed one.
 const SETTLED_SCAN_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Interval and time limit of the checks for which there is no event: the clock, groups that have
-/// stopped, and whether singles may be merged. It is shorter than the time limit of a request.
+/// Interval and time limit of the checks for which there is no event: the clock, and groups that
+/// have stopped. It is shorter than the time limit of a request.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Minimum time between two reads of the shard rows.
@@ -76,7 +73,7 @@ pub(crate) struct ActiveIncarnation {
 #[derive(Debug)]
 enum TaskResult {
     Scanned(Option<ShardScan>),
-    Checked { may_merge: bool },
+    Checked,
     Acquired(ShardGroup, Result<(), AcquireError>),
     Dropped(ShardGroup),
     HandedOver(ShardGroup, Option<hand_over::ReleasedGroup>),
@@ -136,7 +133,6 @@ struct Reconciler<'a> {
     /// task may be acquiring the offered group already, because this node found the released row
     /// before the offer arrived.
     waiting_offers: Vec<ShardOffer>,
-    may_merge: bool,
     scan_timer: ScanTimer,
     gossip: GossipSignals,
     progress: Progress,
@@ -165,7 +161,6 @@ impl<'a> Reconciler<'a> {
             tasks: TaskQueue::default(),
             rows: BTreeMap::new(),
             waiting_offers: Vec::new(),
-            may_merge: false,
             scan_timer: ScanTimer::default(),
             gossip: GossipSignals::default(),
             progress: Progress::default(),
@@ -198,11 +193,6 @@ impl<'a> Reconciler<'a> {
                 let task = acquire::acquire(shared, incarnation, group, self.rows[&group], None);
                 Box::pin(async move { TaskResult::Acquired(group, task.await.map(drop)) })
             }
-            ShardStep::Merge => {
-                let rows = singles_of(group).map(|single| self.rows[&single]).collect();
-                let task = merge::merge(shared, incarnation, group, rows);
-                Box::pin(async move { TaskResult::Acquired(group, task.await.map(drop)) })
-            }
             ShardStep::HandOver(to) => {
                 let task = hand_over::hand_over(shared, incarnation, group, self.rows[&group], to);
                 Box::pin(async move { TaskResult::HandedOver(group, task.await) })
@@ -224,17 +214,14 @@ impl<'a> Reconciler<'a> {
     /// Schedules the next check. It runs beside the scans, so that it never delays a takeover.
     fn check_later(&self) {
         let (shared, incarnation) = (self.shared, self.incarnation);
-        let has_singles = self.rows.keys().any(|group| group.is_single());
         let check = async move {
             sleep(CHECK_INTERVAL).await;
             // The renewal of the lease reports a store that does not respond.
             drop(timeout(CHECK_INTERVAL, clock_check::check_clock(shared)).await);
-            has_singles
-                && timeout(CHECK_INTERVAL, shared.ports.shards.may_merge()).await == Ok(true)
         };
         self.work.push(Box::pin(async move {
-            let may_merge = incarnation.ended.run_until_cancelled(check).await == Some(true);
-            TaskResult::Checked { may_merge }
+            incarnation.ended.run_until_cancelled(check).await;
+            TaskResult::Checked
         }));
     }
 
@@ -246,9 +233,8 @@ impl<'a> Reconciler<'a> {
                 let pause = scan.map_or(RECHECK_INTERVAL, |scan| self.decide(scan));
                 self.scan_timer.within(pause.max(MIN_PAUSE));
             }
-            TaskResult::Checked { may_merge } => {
-                self.may_merge |= may_merge;
-                if may_merge || revoke::stopped_groups(self.shared).next().is_some() {
+            TaskResult::Checked => {
+                if revoke::stopped_groups(self.shared).next().is_some() {
                     self.scan_timer.within(MIN_PAUSE);
                 }
                 self.check_later();
@@ -351,7 +337,6 @@ impl<'a> Reconciler<'a> {
         let view = ClusterView {
             me: self.incarnation.me,
             leaving: shared.is_leaving() || shared.is_aside(),
-            may_merge: self.may_merge,
             rows: &self.rows,
             nodes: &nodes,
             held_groups: &shared.ports.ownership.held_groups(),
@@ -402,9 +387,7 @@ impl<'a> Reconciler<'a> {
         let me = self.incarnation.me.node;
         let (is_aside, reach) = (self.shared.is_aside(), self.shared.reach.lock());
         let is_unfit = |node: &NodeId| {
-            let peer = view.get(*node);
-            let is_unusable = peer.is_none_or(|peer| earlier::is_too_old(&peer.version));
-            *node != me && (is_unusable || is_aside || reach.is_unfit(*node))
+            *node != me && (view.get(*node).is_none() || is_aside || reach.is_unfit(*node))
         };
         silent.extend(nodes.keys().copied().filter(is_unfit));
         silent

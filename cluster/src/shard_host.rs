@@ -24,12 +24,9 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
     /// this returns, so this must not wait for one. Dropped when the incarnation ends.
     async fn prepare(&self) {}
 
-    /// Whether singles may be merged, because no node that cannot read whole groups will run again.
-    async fn may_merge(&self) -> bool;
-
     /// Starts to serve a group that this node owns in the store under `epoch`: reads its state,
     /// seals the log of previous owners, and starts the actors that have work. `from` is the state
-    /// that the previous owner handed over, if any. After a merge, it has the state of each single.
+    /// that the previous owner handed over, if any.
     ///
     /// [`drop_shard`](Self::drop_shard) may be called while this runs. In that case, it is called
     /// once more after this has returned.
@@ -41,7 +38,7 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
         group: ShardGroup,
         owner: ShardOwner,
         epoch: Epoch,
-        from: Vec<Handover>,
+        from: Option<Handover>,
     ) -> Result<(), ShardError>;
 
     /// Waits until all submitted messages of a group have an ack or a refusal. No new messages are
@@ -50,16 +47,11 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
     async fn stop_sending(&self, group: ShardGroup, epoch: Epoch);
 
     /// Stops a group: accepts and submits nothing more, writes everything to the store, and returns
-    /// the state for the next owner, which is `next`.
+    /// the state for the next owner.
     ///
     /// # Errors
     /// The group could not be closed gracefully. [`drop_shard`](Self::drop_shard) is called next.
-    async fn close(
-        &self,
-        group: ShardGroup,
-        epoch: Epoch,
-        next: Option<NodeId>,
-    ) -> Result<ClosedShard, ShardError>;
+    async fn close(&self, group: ShardGroup, epoch: Epoch) -> Result<ClosedShard, ShardError>;
 
     /// Drops a group that this node no longer owns. When this returns, nothing is sent, accepted or
     /// written for it. The node joins again only after this has returned for every group.

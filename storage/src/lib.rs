@@ -10,6 +10,7 @@ mod change_feed;
 mod contents;
 pub mod dated;
 pub mod disk_pressure;
+pub mod earlier;
 pub mod error;
 mod feed_signals;
 pub mod idempotency;

@@ -48,8 +48,7 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
     /// Returns a result for each shard, in their order.
     ///
     /// A database keeps one log for the group. So it opens, closes and drops only groups, whichever
-    /// of their shards a call names. When it first opens a whole group, it merges the singles that
-    /// came before, whose epochs must all be below `epoch`. They can never be opened again.
+    /// of their shards a call names.
     async fn open_group(
         &self,
         group: ShardGroup,

@@ -8,6 +8,7 @@ use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use crate::earlier::Singles;
 use crate::{
     Blob, ChangeFeed, Contents, DatedPartition, MessageLog, MessageQueries, Result, RowStore,
     ScanPage, StoreError, Table,
@@ -50,6 +51,12 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
         Ok(())
     }
 
+    /// Stores the current [format number](zajil_model::format), after which no earlier version opens
+    /// the store. Call this before writing anything that such a version would misread.
+    async fn raise_format(&self) -> Result<()> {
+        Ok(())
+    }
+
     /// Describes work that has failed for a while and is being retried, in one sentence each.
     fn stalled(&self) -> Vec<String> {
         Vec::new()
@@ -57,6 +64,11 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
 
     /// Returns `None` for a database, which cannot list its contents while nodes use it.
     fn contents(&self) -> Option<&dyn Contents> {
+        None
+    }
+
+    /// Returns what a migration needs to merge single shards. Only a database can have any.
+    fn singles(&self) -> Option<&dyn Singles> {
         None
     }
 

@@ -28,6 +28,7 @@ mod request;
 pub mod routed_store;
 
 pub use crate::owner_request;
+pub use ownership_store::earlier::merge_singles;
 pub use ownership_store::{StoredOwnership, free_shards};
 pub use request::{OwnerRequest, RetryPolicy, Traffic};
 pub use routed_store::RoutedStore;

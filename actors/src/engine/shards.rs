@@ -94,16 +94,12 @@ impl ShardHost for EngineShards {
         drop(AbortOnDrop::new(task).await);
     }
 
-    async fn may_merge(&self) -> bool {
-        self.0.0.node.is_upgraded().await
-    }
-
     async fn open(
         &self,
         group: ShardGroup,
         owner: ShardOwner,
         epoch: Epoch,
-        from: Vec<Handover>,
+        from: Option<Handover>,
     ) -> Result<(), ShardError> {
         let parts = &self.0.0;
         for shard in group.shards() {
@@ -114,7 +110,7 @@ impl ShardHost for EngineShards {
             // does not contain.
             parts.directory.forget_shard(shard);
         }
-        parts.instances.receive_group(group, epoch, &from);
+        parts.instances.receive_group(group, epoch, from.as_ref());
         let opened = parts.node.clocks.open(group, epoch, own_lease(owner)).await;
         opened.map_err(|error| ShardError(error.to_string()))?;
         // The former owner may have ended before it told this node of an opt-out. So apply its
@@ -134,12 +130,7 @@ impl ShardHost for EngineShards {
         join_all(Vec::from_iter(group.shards().map(stop))).await;
     }
 
-    async fn close(
-        &self,
-        group: ShardGroup,
-        epoch: Epoch,
-        _next: Option<NodeId>,
-    ) -> Result<ClosedShard, ShardError> {
+    async fn close(&self, group: ShardGroup, epoch: Epoch) -> Result<ClosedShard, ShardError> {
         let parts = &self.0.0;
         let hand_over = |shard| parts.instances.hand_over(shard);
         let handed = join_all(Vec::from_iter(group.shards().map(hand_over)))
@@ -187,7 +178,6 @@ impl ShardHost for EngineShards {
     async fn offer(&self, next: NodeId, group: ShardGroup, hand_over: Handover) -> Option<Epoch> {
         let request = AcceptShard {
             shard: group.first().number(),
-            is_whole_group: !group.is_single(),
             hand_over: hand_over.into(),
         };
         let acquired = self

@@ -9,12 +9,12 @@
 use zajil_storage::Table;
 use zajil_storage::transfer::META_ROWS;
 
-use super::{earlier, upgrade};
 use crate::account_deletion::Owner::{
     self, Exempt, InField, InPartition, InSort, InValue, MessageInSort, MessageInValue, Nobody,
     ReadBy,
 };
 use crate::account_deletion::owner::{of_journal_entry, of_unsent_event};
+use crate::migration::earlier as marks;
 pub use crate::rows::{
     Age, Carry, Declaration, Export, Kept, KeyPattern, OnErasure, Personal, Shape, Sweep, Sweeper,
     Swept, Versions, carry_of,
@@ -24,7 +24,7 @@ use crate::runtime::duties::Duty as _;
 use crate::{
     account_deletion, audit, batch, callbacks, channel, contacts, conversions, daily_limit,
     devices, directory, drafts, feed, holders, idempotency, identity, inbound, instance, key_quota,
-    marketing_cap, media, opt_outs, people, reports, restore, rows, runtime, webhooks,
+    marketing_cap, media, migration, opt_outs, people, reports, restore, rows, runtime, webhooks,
 };
 
 /// Returns the tables of all features, and those that the stores write for themselves.
@@ -218,8 +218,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
         runtime::duties::damaged::SET_ASIDE.declaration,
         Exempt("they cannot be read, and expire"),
     ),
-    (earlier::marks::FORMAT_3.declaration, Nobody),
-    (earlier::marks::FORMAT_4.declaration, Nobody),
+    (marks::FORMAT_3.declaration, Nobody),
+    (marks::FORMAT_4.declaration, Nobody),
     (webhooks::delivery_log::BLOCKS.declaration, InPartition),
     (webhooks::delivery_log::LARGE.declaration, InPartition),
     (webhooks::list::VERSIONS.declaration, InPartition),
@@ -287,8 +287,8 @@ const SETTINGS: &[(Declaration, Owner)] = &[
 ];
 
 const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
-    (contacts::earlier::GATES.declaration, Nobody),
-    (contacts::earlier::ONE_WRITER.declaration, Nobody),
+    (marks::CONTACT_GATES.declaration, Nobody),
+    (marks::CONTACT_WRITER.declaration, Nobody),
     (contacts::earlier::recount::ALL_INDEXED.declaration, Nobody),
     (
         contacts::earlier::recount::ALL_RECOUNTED.declaration,
@@ -309,7 +309,7 @@ const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
 const BOOKKEEPING: &[(Declaration, Owner)] = &[
     (DATED_PARTITIONS.declaration, Nobody),
     (account_deletion::progress::PROGRESS.declaration, Nobody),
-    (batch::attempts::earlier::CONVERTED.declaration, Nobody),
+    (marks::ATTEMPTS_CONVERTED.declaration, Nobody),
     (batch::refused::EXPIRED.declaration, InPartition),
     (batch::restore::MARKED.declaration, Nobody),
     (batch::totals::COPIED.declaration, InPartition),
@@ -323,6 +323,7 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
     (instance::restore_hold::WRITTEN_OFF.declaration, Nobody),
     (instance::uptime::UPTIME.declaration, Nobody),
     (key_quota::actor::RESERVATIONS.declaration, InPartition),
+    (migration::RECORD.declaration, Nobody),
     (restore::rows::BASE.declaration, UNTIL_RELEASE),
     (runtime::barrier_log::ENDS.declaration, Nobody),
     (
@@ -354,15 +355,15 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
         Nobody,
     ),
     (
-        runtime::shard_router::ownership_store::OWNERS.declaration,
+        runtime::shard_router::ownership_store::earlier::SINGLE_OWNERS.declaration,
         Nobody,
     ),
-    (runtime::stored_format::ABSENT_SINCE.declaration, Nobody),
-    (runtime::stored_format::UPGRADED.declaration, Nobody),
-    (earlier::marks::FORMAT_5.declaration, Nobody),
-    (earlier::marks::FORMAT_6.declaration, Nobody),
-    (upgrade::FORMAT_7.declaration, Nobody),
-    (inbound::without_taps::COMPLETE.declaration, Nobody),
+    (marks::ABSENT_SINCE.declaration, Nobody),
+    (marks::UPGRADED.declaration, Nobody),
+    (marks::FORMAT_5.declaration, Nobody),
+    (marks::FORMAT_6.declaration, Nobody),
+    (marks::FORMAT_7.declaration, Nobody),
+    (marks::REPLIES_INDEXED.declaration, Nobody),
 ];
 
 /// Each of [`META_ROWS`], such as the epoch of a store or the hold after a restore.

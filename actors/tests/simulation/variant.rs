@@ -96,15 +96,6 @@ impl OwnershipStore for VariantRows {
         self.inner.cas_group(group, before, after).await
     }
 
-    async fn merge(
-        &self,
-        group: ShardGroup,
-        singles: Vec<ShardRow>,
-        after: ShardRow,
-    ) -> CasResult<ShardRow> {
-        self.inner.merge(group, singles, after).await
-    }
-
     async fn clock(&self) -> Result<Timestamp, OwnershipStoreError> {
         self.inner.clock().await
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use zajil_model::cluster::lease::NodeId;
-use zajil_model::cluster::shard_group::ShardGroup;
+use zajil_model::cluster::shard_group::GROUP_SHARDS;
 
 use crate::reach::CutStatus;
 
@@ -57,9 +57,6 @@ zajil_model::metric_names! {
     histogram NODE_TAKEOVER_SECONDS = "zajil_node_takeover_duration_seconds",
         "Time from when this node begins to take over from a dead node until it serves its whole \
          part of that node's shards (groups of WhatsApp numbers).";
-    gauge UNGROUPED = "zajil_shards_ungrouped",
-        "Shards of the cluster that are still owned one by one, as in version 0.5. It falls to 0 \
-         after all nodes have been upgraded.";
     gauge CUT_OFF = "zajil_cluster_cut_off",
         "1 while this node leaves its shards (groups of WhatsApp numbers) to the other nodes, \
          because its connections with them do not work, or have only just recovered.";
@@ -94,7 +91,6 @@ pub(crate) struct OwnershipMetrics {
     takeover_seconds: Histogram,
     takeover_pending: Gauge,
     node_takeover_seconds: Histogram,
-    ungrouped: Gauge,
     cut_off: Gauge,
 }
 
@@ -125,7 +121,6 @@ impl OwnershipMetrics {
             takeover_seconds: histogram!(TAKEOVER_SECONDS),
             takeover_pending: gauge!(TAKEOVER_PENDING),
             node_takeover_seconds: histogram!(NODE_TAKEOVER_SECONDS),
-            ungrouped: gauge!(UNGROUPED),
             cut_off: gauge!(CUT_OFF),
         }
     }
@@ -158,23 +153,23 @@ impl OwnershipMetrics {
         self.held_back.set(peers as f64);
     }
 
-    pub(crate) fn acquired(&self, group: ShardGroup, open: bool, took: Duration) {
-        self.takes[usize::from(!open)].increment(group.size().into());
+    pub(crate) fn acquired(&self, open: bool, took: Duration) {
+        self.takes[usize::from(!open)].increment(GROUP_SHARDS.into());
         if open {
-            self.takeover_seconds.record_many(took, group.size().into());
+            self.takeover_seconds.record_many(took, GROUP_SHARDS.into());
         }
     }
 
     /// Counts a handover. `confirmed` is whether the next owner confirmed it.
-    pub(crate) fn handed_over(&self, group: ShardGroup, confirmed: bool, took: Duration) {
-        self.releases[usize::from(!confirmed)].increment(group.size().into());
+    pub(crate) fn handed_over(&self, confirmed: bool, took: Duration) {
+        self.releases[usize::from(!confirmed)].increment(GROUP_SHARDS.into());
         if confirmed {
-            self.handover_seconds.record_many(took, group.size().into());
+            self.handover_seconds.record_many(took, GROUP_SHARDS.into());
         }
     }
 
-    pub(crate) fn lost_group(&self, group: ShardGroup) {
-        self.shards_lost.increment(group.size().into());
+    pub(crate) fn lost_group(&self) {
+        self.shards_lost.increment(GROUP_SHARDS.into());
     }
 
     pub(crate) fn takeover_pending(&self, shards: usize) {
@@ -183,10 +178,6 @@ impl OwnershipMetrics {
 
     pub(crate) fn took_over(&self, took: Duration) {
         self.node_takeover_seconds.record(took);
-    }
-
-    pub(crate) fn ungrouped(&self, shards: usize) {
-        self.ungrouped.set(shards as f64);
     }
 
     pub(crate) fn cut_off(&self, is_aside: bool) {

@@ -113,6 +113,16 @@ fn outdated_hint_changes_nothing() {
 }
 
 #[test]
+fn hint_covers_all_shards_of_its_group() {
+    let ownership = Ownership::shared(ME);
+
+    ownership.on_redirect(shard(), Some(OTHER), Epoch(5));
+
+    let is_known = |shard: &Shard| ownership.locate(*shard) != ShardLocation::Unowned;
+    assert!(Shard::all().filter(is_known).eq(group().shards()));
+}
+
+#[test]
 fn hint_does_not_release_a_held_shard() {
     let ownership = Ownership::shared(ME);
     ownership.opening(group(), Epoch(4));

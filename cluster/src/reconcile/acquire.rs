@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use tokio::time::timeout;
 use zajil_model::cluster::lease::LeaseRow;
 use zajil_model::cluster::lease::shard::ShardRow;
@@ -35,7 +34,8 @@ fn owner_row(
     shared.peers.borrow().as_ref()?.get(&owner).copied()
 }
 
-/// Acquires and opens the group. `row` is its current row.
+/// Acquires and opens the group. `row` is its current row. If the outcome of the update is unknown,
+/// reads the row to find out.
 pub(super) async fn acquire(
     shared: &ClusterState,
     incarnation: &ActiveIncarnation,
@@ -51,36 +51,11 @@ pub(super) async fn acquire(
         .map_err(|_| AcquireError::Owned)?;
     // A group that never had an owner has no row.
     let stored = (row.epoch > Epoch(0)).then_some(row);
-    let write = shared
-        .ports
-        .ownership_store
-        .cas_group(group, stored, acquired);
-    write_and_open(
-        shared,
-        incarnation,
-        group,
-        acquired,
-        write,
-        Vec::from_iter(from),
-    )
-    .await
-}
-
-/// Runs the `write` that changes the row of the group to `acquired`, and opens the group. If the
-/// outcome of the write is unknown, reads the row to find out.
-pub(super) async fn write_and_open(
-    shared: &ClusterState,
-    incarnation: &ActiveIncarnation,
-    group: ShardGroup,
-    acquired: ShardRow,
-    write: BoxFuture<'_, CasResult<ShardRow>>,
-    from: Vec<Handover>,
-) -> Result<Epoch, AcquireError> {
     if incarnation.ended.is_cancelled() || !shared.is_active() {
         return Err(AcquireError::NoLease);
     }
     let (store, began) = (&shared.ports.ownership_store, shared.mono());
-    match timeout(CHANGE_TIMEOUT, write).await {
+    match timeout(CHANGE_TIMEOUT, store.cas_group(group, stored, acquired)).await {
         Ok(CasResult::Applied) => {}
         Ok(CasResult::Conflict(_)) => return Err(AcquireError::Owned),
         Ok(CasResult::Unknown(_)) | Err(_) => {
@@ -94,7 +69,7 @@ pub(super) async fn write_and_open(
     }
     let opened = open(shared, incarnation, group, acquired.epoch, from).await;
     let took = shared.mono().since(began);
-    shared.metrics.acquired(group, opened.is_ok(), took);
+    shared.metrics.acquired(opened.is_ok(), took);
     opened.map(|()| acquired.epoch)
 }
 
@@ -103,7 +78,7 @@ async fn open(
     incarnation: &ActiveIncarnation,
     group: ShardGroup,
     epoch: Epoch,
-    from: Vec<Handover>,
+    from: Option<Handover>,
 ) -> Result<(), AcquireError> {
     let ownership = &shared.ports.ownership;
     if incarnation.ended.is_cancelled() {

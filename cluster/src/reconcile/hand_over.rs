@@ -53,7 +53,7 @@ pub(super) async fn hand_over(
 ) -> Option<ReleasedGroup> {
     wait_idle(shared, group, row.epoch).await;
     let began = shared.mono();
-    let closed = close(shared, group, row.epoch, to).await?;
+    let closed = close(shared, group, row.epoch).await?;
     if incarnation.ended.is_cancelled() {
         return None;
     }
@@ -78,7 +78,7 @@ pub(super) async fn hand_over(
         shared.ports.ownership.on_owner_read(group, Some(to), epoch);
     }
     let took = shared.mono().since(began);
-    shared.metrics.handed_over(group, accepted.is_some(), took);
+    shared.metrics.handed_over(accepted.is_some(), took);
     Some(ReleasedGroup {
         to,
         released,
@@ -87,7 +87,7 @@ pub(super) async fn hand_over(
 }
 
 /// Stops sending, and waits for the acks of the group's last messages.
-pub(super) async fn wait_idle(shared: &ClusterState, group: ShardGroup, epoch: Epoch) {
+async fn wait_idle(shared: &ClusterState, group: ShardGroup, epoch: Epoch) {
     if !shared.ports.ownership.leaving(group, epoch) {
         return;
     }
@@ -98,18 +98,13 @@ pub(super) async fn wait_idle(shared: &ClusterState, group: ShardGroup, epoch: E
 }
 
 /// Closes a group, or else drops it. Returns `None` if this node has lost it already.
-pub(super) async fn close(
-    shared: &ClusterState,
-    group: ShardGroup,
-    epoch: Epoch,
-    to: Option<NodeId>,
-) -> Option<ClosedShard> {
+async fn close(shared: &ClusterState, group: ShardGroup, epoch: Epoch) -> Option<ClosedShard> {
     let (host, ownership) = (&shared.ports.shards, &shared.ports.ownership);
     if !ownership.closing(group, epoch) {
         return None;
     }
     let late = |_| Err(ShardError(format!("still open after {CLOSE_TIMEOUT:?}")));
-    let closing = timeout(CLOSE_TIMEOUT, host.close(group, epoch, to));
+    let closing = timeout(CLOSE_TIMEOUT, host.close(group, epoch));
     let closed = closing.await.unwrap_or_else(late);
     if let Err(error) = &closed {
         shared.report_problem(format!("cannot close {group} gracefully: {error}"));

@@ -1,9 +1,9 @@
-//! Tells operators when a takeover or the merging of singles begins and ends, and what has failed.
+//! Tells operators when a takeover begins and ends, and what has failed.
 
 use std::collections::BTreeSet;
 
 use zajil_model::cluster::placement::plan::{ClusterView, ShardPlan, ShardStep};
-use zajil_model::cluster::shard_group::ShardGroup;
+use zajil_model::cluster::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::Mono;
 
 use super::AcquireError;
@@ -18,7 +18,6 @@ pub(super) struct Progress {
     pending: BTreeSet<ShardGroup>,
     /// Number of shards that the current takeover has opened.
     taken: usize,
-    is_merging: bool,
     /// Acquisitions that have failed since the last read of the rows.
     failed: Vec<(ShardGroup, AcquireError)>,
 }
@@ -40,12 +39,6 @@ impl Progress {
             }
         }
         self.report_takeover(shared);
-        match (self.is_merging, view.is_merging()) {
-            (false, true) => tracing::info!("began to merge shards into groups"),
-            (true, false) => tracing::info!("finished merging shards into groups"),
-            _ => {}
-        }
-        self.is_merging = view.is_merging();
     }
 
     pub(super) fn on_acquired(
@@ -56,7 +49,7 @@ impl Progress {
     ) {
         match result {
             Ok(()) if self.pending.remove(&group) => {
-                self.taken += usize::from(group.size());
+                self.taken += usize::from(GROUP_SHARDS);
                 self.report_takeover(shared);
             }
             // It is no problem if another node was faster, or if this incarnation has ended.

@@ -34,7 +34,7 @@ pub(super) async fn drop_group(shared: &ClusterState, group: ShardGroup) {
 /// and when the shard host has finished opening the group.
 pub(super) async fn drop_epoch(shared: &ClusterState, group: ShardGroup, epoch: Epoch) {
     if shared.ports.ownership.dropped(group, epoch) {
-        shared.metrics.lost_group(group);
+        shared.metrics.lost_group();
     }
     shared.ports.shards.drop_shard(group, epoch).await;
 }

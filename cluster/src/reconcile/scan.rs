@@ -117,6 +117,4 @@ pub(super) fn publish(shared: &ClusterState, scan: &ShardScan, nodes: &BTreeMap<
     shared
         .metrics
         .scanned(scan.took, count_shards(unowned), expected);
-    let singles = scan.rows.keys().filter(|group| group.is_single());
-    shared.metrics.ungrouped(singles.count());
 }

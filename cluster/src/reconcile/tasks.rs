@@ -1,43 +1,33 @@
-//! Task queue of the reconciler: groups to acquire, hand over, merge or drop.
+//! Task queue of the reconciler: groups to acquire, hand over or drop.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 
 use zajil_model::cluster::placement::plan::{ShardPlan, ShardStep};
 use zajil_model::cluster::shard_group::ShardGroup;
 
-/// Maximum number of running tasks. From two nodes on, all whole groups of a node move at once.
+/// Maximum number of running tasks. From two nodes on, all groups of a node move at once.
 const MAX_TASKS: usize = 32;
 
 #[derive(Debug, Default)]
 pub(super) struct TaskQueue {
-    queue: Vec<(ShardGroup, ShardStep)>,
+    queue: VecDeque<(ShardGroup, ShardStep)>,
     pub(super) running: BTreeMap<ShardGroup, ShardStep>,
 }
 
 impl TaskQueue {
     /// Returns a task that may start now, and counts it as running.
-    ///
-    /// The singles of a group take turns, because their rows share a partition, in which concurrent
-    /// writes obstruct each other. Merges take turns so that few numbers pause at a time.
     pub(super) fn next(&mut self) -> Option<(ShardGroup, ShardStep)> {
         if self.running.len() >= MAX_TASKS {
             return None;
         }
-        let busy = BTreeSet::from_iter(self.running.keys().map(|group| group.number()));
-        let is_merging = self.running.values().any(|step| *step == ShardStep::Merge);
-        let may_start = |(group, step): &(ShardGroup, ShardStep)| {
-            !(busy.contains(&group.number()) || (is_merging && *step == ShardStep::Merge))
-        };
-        let position = self.queue.iter().position(may_start)?;
-        let (group, step) = self.queue.remove(position);
+        let (group, step) = self.queue.pop_front()?;
         self.running.insert(group, step);
         Some((group, step))
     }
 
-    /// Whether a task is running for the group, or is merging it.
+    /// Whether a task is running for the group.
     pub(super) fn is_busy(&self, group: ShardGroup) -> bool {
         self.running.contains_key(&group)
-            || self.running.contains_key(&ShardGroup::of(group.first()))
     }
 
     /// Counts the acquisition of an offered group as running. It never waits, because nobody serves
@@ -53,18 +43,17 @@ impl TaskQueue {
         let steps = plan.steps.iter().map(|(group, step)| (*group, *step));
         self.queue = steps.filter(|(group, _)| !self.is_busy(*group)).collect();
         self.queue
+            .make_contiguous()
             .sort_by_key(|(group, _)| plan.of_others.contains(group));
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::cluster::placement::merge::singles_of;
-
     use super::*;
 
     /// Returns the first shards of the tasks that start at once. Another node is preferred for the
-    /// first whole group.
+    /// first group.
     fn started(groups: impl Iterator<Item = ShardGroup>, step: ShardStep) -> Vec<u16> {
         let mut tasks = TaskQueue::default();
         tasks.replan(&ShardPlan {
@@ -76,13 +65,10 @@ mod tests {
     }
 
     #[test]
-    fn groups_move_together_but_singles_and_merges_take_turns() {
-        let three = || ShardGroup::all().take(3);
-        let singles = three().flat_map(singles_of);
+    fn groups_move_together_and_preferred_ones_first() {
+        let three = ShardGroup::all().take(3);
 
-        assert_eq!(started(three(), ShardStep::Acquire), [16, 32, 0]);
-        assert_eq!(started(singles, ShardStep::Acquire), [0, 16, 32]);
-        assert_eq!(started(three(), ShardStep::Merge), [16]);
+        assert_eq!(started(three, ShardStep::Acquire), [16, 32, 0]);
         assert_eq!(started(ShardGroup::all(), ShardStep::Drop).len(), MAX_TASKS);
     }
 }

@@ -6,7 +6,6 @@ use zajil_cluster::membership::Membership;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::cluster::lease::shard::ShardRow;
 use zajil_model::cluster::lease::{LeaseRow, NodeId, NodeState};
-use zajil_model::cluster::placement::merge::{retired_row, singles_of};
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::time::Timestamp;
@@ -187,15 +186,8 @@ impl OwnershipStore for Client {
     ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError> {
         let all = move |state: &mut State| {
             state.scans += 1;
-            let parts = |group| {
-                if state.has_singles && !state.shards.contains_key(&group) {
-                    singles_of(group).collect()
-                } else {
-                    vec![group]
-                }
-            };
-            let with_row = |part| (part, state.shards.get(&part).copied().unwrap_or_default());
-            groups.into_iter().flat_map(parts).map(with_row).collect()
+            let with_row = |group| (group, state.shards.get(&group).copied().unwrap_or_default());
+            groups.into_iter().map(with_row).collect()
         };
         self.ask("read the owners", all).await
     }
@@ -205,30 +197,6 @@ impl OwnershipStore for Client {
             state.shards.get(&group).copied()
         })
         .await
-    }
-
-    async fn merge(
-        &self,
-        group: ShardGroup,
-        singles: Vec<ShardRow>,
-        after: ShardRow,
-    ) -> CasResult<ShardRow> {
-        let oracle = Arc::clone(&self.store.oracle);
-        let change = move |state: &mut State| {
-            let singles = || singles_of(group).zip(&singles);
-            if singles().any(|(single, row)| state.shards[&single] != *row) {
-                return (CasResult::Conflict(None), None);
-            }
-            for (single, row) in singles() {
-                oracle.row_changed(single.first(), Some(*row), after);
-                state.shards.insert(single, retired_row(row));
-            }
-            state.shards.insert(group, after);
-            (CasResult::Applied, Some(Rare::LostAnswerToMerge))
-        };
-        self.change("merge singles", change)
-            .await
-            .unwrap_or_else(CasResult::Unknown)
     }
 
     async fn cas_group(

@@ -1,6 +1,5 @@
-//! Simulated clusters with all 1,024 shards: requests, a slow drain, and the merge of singles.
+//! Simulated clusters with all 1,024 shards: their requests, and a slow drain.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use zajil_model::cluster::lease::NodeId;
@@ -8,7 +7,6 @@ use zajil_model::cluster::shard_group::GROUPS;
 use zajil_model::id::SHARDS;
 
 use crate::nemesis::Nemesis;
-use crate::rare::Rare;
 use crate::store::Connection;
 use crate::world::{Variant, World};
 
@@ -89,41 +87,4 @@ async fn drain_hands_over_everything_despite_slow_store_and_acks() {
     let report = drained.await.unwrap();
     assert_eq!((report.handed_over, report.dropped), (held, 0));
     assert_eq!(served(&cluster.world), SHARDS);
-}
-
-#[tokio::test(start_paused = true)]
-async fn singles_are_merged_a_few_at_a_time_once_allowed() {
-    let cluster = Nemesis::new(1, Variant::Whole).with_singles(GROUPS);
-    let mut cluster = cluster.settle(3).await;
-    cluster.pass(Duration::from_secs(20)).await;
-    assert!(
-        cluster
-            .world
-            .store
-            .shards()
-            .keys()
-            .all(|group| group.is_single())
-    );
-
-    cluster
-        .world
-        .network
-        .is_upgraded
-        .store(true, Ordering::Relaxed);
-    take_requests(&cluster.world);
-    let is_merged = |world: &World| {
-        assert!(served(world) >= SHARDS / 10 * 9, "{}", served(world));
-        world.unsettled().is_none()
-    };
-    cluster.until(Duration::from_secs(45), is_merged).await;
-
-    let reached = cluster.world.oracle.verdict().reached;
-    assert_eq!(reached.0[&Rare::Merged], u64::from(GROUPS));
-    let [_, writes] = take_requests(&cluster.world);
-    // Two thirds of the singles have to move, and hardly any may move twice.
-    assert!(writes <= 2 * 750, "{writes} releases and acquisitions");
-    for process in cluster.world.nodes.values() {
-        let troubles = process.cluster.status().troubles;
-        assert!(troubles.is_empty(), "{troubles:?}");
-    }
 }

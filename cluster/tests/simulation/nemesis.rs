@@ -45,28 +45,11 @@ pub(crate) struct Nemesis {
     next: Instant,
 }
 
-/// One of this many runs begins with singles, and merges them during the faults. Such a run has
-/// more to simulate.
-const UPGRADE_EVERY: u64 = 16;
-
 /// Runs one simulation: a cluster of two to four nodes, a phase with faults, and the recovery.
 pub(crate) async fn run(seed: u64, variant: Variant) -> Verdict {
     let mut nemesis = Nemesis::new(seed, variant);
-    let is_upgrade = seed.is_multiple_of(UPGRADE_EVERY);
-    if is_upgrade {
-        nemesis = nemesis.with_singles(3);
-    }
     for node in 1..=nemesis.world.random.random_range(2..=4) {
         nemesis.start(NodeId(node));
-    }
-    if is_upgrade {
-        nemesis.pass(Duration::from_secs(5)).await;
-        nemesis
-            .world
-            .network
-            .is_upgraded
-            .store(true, Ordering::Relaxed);
-        nemesis.next += Duration::from_secs(nemesis.world.random.random_range(10..35));
     }
     nemesis.run_with_faults().await;
     if !nemesis.world.oracle.is_wrong() {
@@ -84,13 +67,6 @@ impl Nemesis {
             pending: Vec::new(),
             next: Instant::now() + Duration::from_secs(2),
         }
-    }
-
-    /// Makes it a cluster that version 0.5 has founded, with the shards of this many groups.
-    pub(crate) fn with_singles(mut self, groups: u16) -> Self {
-        self.world.groups = groups;
-        self.world.store.state.lock().has_singles = true;
-        self
     }
 
     pub(crate) async fn quiet(nodes: u64) -> Self {

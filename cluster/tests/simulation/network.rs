@@ -25,8 +25,6 @@ pub(crate) struct Network {
     /// Whether every probe runs into its time limit, although the connections work.
     pub(crate) is_busy: AtomicBool,
     pub(crate) loses_offers: AtomicBool,
-    /// Whether all nodes can read whole groups.
-    pub(crate) is_upgraded: AtomicBool,
     /// Source of increasing ids for all nodes.
     pub(crate) ticks: AtomicU64,
 }

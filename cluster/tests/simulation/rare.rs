@@ -39,15 +39,10 @@ pub(crate) enum Rare {
     /// A shard was opened with the state of its previous owner.
     HandedOver,
     OpenFailed,
-    /// A group was opened with the states of its singles.
-    Merged,
-    CrashedWhileMerging,
-    /// The rows of singles were merged, but the response was lost.
-    LostAnswerToMerge,
 }
 
 impl Rare {
-    pub(crate) const ALL: [Self; 21] = [
+    pub(crate) const ALL: [Self; 18] = [
         Self::FencedWhileServing,
         Self::SuspendedAndBack,
         Self::LostAnswerToRenewal,
@@ -66,9 +61,6 @@ impl Rare {
         Self::LostWhileOpening,
         Self::HandedOver,
         Self::OpenFailed,
-        Self::Merged,
-        Self::CrashedWhileMerging,
-        Self::LostAnswerToMerge,
     ];
 }
 

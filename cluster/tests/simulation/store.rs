@@ -61,8 +61,6 @@ pub(crate) struct State {
     pub(crate) lease_reads: usize,
     pub(crate) scans: usize,
     pub(crate) owner_writes: usize,
-    /// Whether version 0.5 has founded the cluster.
-    pub(crate) has_singles: bool,
     pub(crate) shards: BTreeMap<ShardGroup, ShardRow>,
     pub(crate) logs: BTreeMap<Shard, Log>,
     connections: BTreeMap<NodeId, Connection>,

@@ -13,7 +13,6 @@ use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
-use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use zajil_cluster::link::{LinkError, RequestOutcome};
 use zajil_cluster::{ClosedShard, Handover, Ownership, ShardError, ShardHost};
@@ -55,13 +54,10 @@ pub(crate) struct Worker {
     pub(crate) opening: Mutex<BTreeMap<Shard, Epoch>>,
     /// Simulated time until all acks have arrived.
     pub(crate) acks_take: Mutex<Duration>,
-    /// Notified when a single is closed for a merge.
-    pub(crate) merging: Notify,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Open {
-    is_single: bool,
     epoch: Epoch,
     closing: bool,
     appending: bool,
@@ -86,13 +82,7 @@ impl Worker {
 
     /// Returns the epoch in which this process could send for a shard now.
     pub(crate) fn can_send(&self, shard: Shard) -> Option<Epoch> {
-        let shards = self.shards.lock();
-        let whole = || {
-            shards
-                .get(&ShardGroup::of(shard).first())
-                .filter(|open| !open.is_single)
-        };
-        let open = *shards.get(&shard).or_else(whole)?;
+        let open = *self.shards.lock().get(&ShardGroup::of(shard).first())?;
         let may = self
             .ownership
             .may_send_for(shard, open.epoch, self.clock.mono());
@@ -110,17 +100,6 @@ impl Worker {
                         appends.push(Box::pin(self.append(shard)));
                     }
                 }
-            }
-        }
-    }
-
-    /// Returns at a random point of some merges: before, during or after the write of the rows.
-    pub(crate) async fn crash_while_merging(&self) {
-        loop {
-            self.merging.notified().await;
-            sleep(Duration::from_millis(self.dice(0..40))).await;
-            if self.trouble.load(Ordering::Relaxed) && self.dice(0..3) == 0 {
-                return self.oracle.reached(Rare::CrashedWhileMerging);
             }
         }
     }
@@ -178,24 +157,20 @@ impl Worker {
 impl ShardHost for Worker {
     fn on_joined(&self) {}
 
-    async fn may_merge(&self) -> bool {
-        self.network.is_upgraded.load(Ordering::Relaxed)
-    }
-
     async fn open(
         &self,
         group: ShardGroup,
         _owner: ShardOwner,
         epoch: Epoch,
-        from: Vec<Handover>,
+        from: Option<Handover>,
     ) -> Result<(), ShardError> {
         let shard = group.first();
-        if from.iter().any(|from| from.released.next() != epoch) {
-            self.oracle.wrong("a handover has another epoch");
-        } else if from.len() > 1 {
-            self.oracle.reached(Rare::Merged);
-        } else if !from.is_empty() {
-            self.oracle.reached(Rare::HandedOver);
+        match from {
+            Some(from) if from.released.next() != epoch => {
+                self.oracle.wrong("a handover has another epoch");
+            }
+            Some(_) => self.oracle.reached(Rare::HandedOver),
+            None => {}
         }
         self.opening.lock().insert(shard, epoch);
         let failed = |why: String| {
@@ -215,7 +190,6 @@ impl ShardHost for Worker {
         // The shard opens even if this node has lost it in the meantime. The caller must then drop
         // the shard.
         let open = Open {
-            is_single: group.is_single(),
             epoch,
             closing: false,
             appending: false,
@@ -229,16 +203,8 @@ impl ShardHost for Worker {
         sleep(acks_take).await;
     }
 
-    async fn close(
-        &self,
-        group: ShardGroup,
-        epoch: Epoch,
-        next: Option<NodeId>,
-    ) -> Result<ClosedShard, ShardError> {
+    async fn close(&self, group: ShardGroup, epoch: Epoch) -> Result<ClosedShard, ShardError> {
         let shard = group.first();
-        if next == Some(self.node()) {
-            self.merging.notify_waiters();
-        }
         let appending = || {
             let mut shards = self.shards.lock();
             let open = shards.get_mut(&shard).filter(|open| open.epoch == epoch);

@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use zajil_cluster::membership::Membership;
@@ -17,7 +16,6 @@ use zajil_cluster::{
     Ownership, RenewalMode, ShardLocation,
 };
 use zajil_model::cluster::lease::{Incarnation, LeaseState, NodeId, NodeState};
-use zajil_model::cluster::placement::merge::singles_of;
 use zajil_model::cluster::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::id::Shard;
 use zajil_tasks::Tasks;
@@ -171,7 +169,6 @@ impl World {
             shards: Mutex::default(),
             opening: Mutex::default(),
             acks_take: Mutex::default(),
-            merging: Notify::new(),
         });
         let ports = ClusterPorts {
             ownership_store: Arc::new(client(believes)),
@@ -221,7 +218,6 @@ impl World {
             tokio::select! {
                 biased;
                 () = process.kill.cancelled() => {}
-                () = process.worker.crash_while_merging() => {}
                 () = runs => note_end(&process, &oracle).await,
             }
             process.over.store(true, Ordering::Relaxed);
@@ -255,14 +251,8 @@ impl World {
         }
     }
 
-    /// Returns the whole groups, or the singles if they may not be merged yet.
     fn expected_groups(&self) -> Vec<ShardGroup> {
-        let whole = ShardGroup::all().take(self.groups.into());
-        if self.store.state.lock().has_singles && !self.network.is_upgraded.load(Ordering::Relaxed)
-        {
-            return whole.flat_map(singles_of).collect();
-        }
-        whole.collect()
+        ShardGroup::all().take(self.groups.into()).collect()
     }
 
     /// Returns why the cluster has not settled, or `None` if each shard has one owner and all nodes

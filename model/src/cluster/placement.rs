@@ -11,7 +11,6 @@ use crate::cluster::lease::NodeId;
 use crate::cluster::shard_group::ShardGroup;
 use crate::id::mix;
 
-pub mod merge;
 pub mod plan;
 pub mod reach;
 pub mod unresponsive;

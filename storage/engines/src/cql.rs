@@ -34,6 +34,7 @@ mod merge;
 mod missing;
 mod open_groups;
 mod person_index;
+mod probe;
 mod queries;
 mod random;
 mod read_view;
@@ -61,6 +62,7 @@ mod writer;
 pub use config::{CqlConfig, CqlOpenError, Credentials, IfMissing, Timeouts, Unreachable};
 pub use group::RecoveredGroup;
 pub use log_clock::LogClock;
+pub use probe::KeyspaceProbe;
 pub use source::KeyspaceContents;
 pub use tls::{ClientCertificate, TlsConfig, TlsError};
 
@@ -100,8 +102,8 @@ struct CqlInner {
     failed_openings: Mutex<FxHashMap<ShardGroup, FailedOpening>>,
     /// Recently read projections of shards that other nodes serve.
     views: Mutex<FxHashMap<Shard, Arc<read_view::ReadView>>>,
-    /// A group holds the lock of its first shard while it is opened or closed. So a group that opens
-    /// slowly does not delay others.
+    /// A group holds its lock while it is opened or closed. So a group that opens slowly does not
+    /// delay others.
     open_locks: Vec<tokio::sync::Mutex<()>>,
     /// Bytes of all waiting appends.
     waiting: Arc<AtomicUsize>,
@@ -188,7 +190,9 @@ impl CqlStore {
             changing: Mutex::default(),
             failed_openings: Mutex::default(),
             views: Mutex::default(),
-            open_locks: Shard::all().map(|_| tokio::sync::Mutex::new(())).collect(),
+            open_locks: ShardGroup::all()
+                .map(|_| tokio::sync::Mutex::new(()))
+                .collect(),
             waiting: Arc::default(),
             closed: AtomicBool::new(false),
             listed: dated::Listed::default(),

@@ -42,7 +42,6 @@ const FAMILIES_OF_SEVERAL: [&str; 39] = [
     "zajil_shards_expected",
     "zajil_shards_in_motion",
     "zajil_shards_lost_total",
-    "zajil_shards_ungrouped",
     "zajil_shards_unowned",
     "zajil_takeover_pending_shards",
 ];

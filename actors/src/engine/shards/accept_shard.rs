@@ -45,7 +45,6 @@ owner_request!(
     pub struct AcceptShard {
         /// The first shard of the group.
         pub shard: u16,
-        pub is_whole_group: bool,
         pub hand_over: HandoverMessage,
     }
 
@@ -54,11 +53,7 @@ owner_request!(
     #[retry(Always)]
     async fn execute(self, engine: &Engine) -> Option<Epoch> {
         let (cluster, shard) = (engine.cluster()?, Shard::new(self.shard)?);
-        let group = if self.is_whole_group {
-            ShardGroup::of(shard)
-        } else {
-            ShardGroup::single(shard)
-        };
+        let group = ShardGroup::of(shard);
         let acquired = cluster.accept_group(group, self.hand_over.into()).await;
         if let Err(error) = &acquired {
             tracing::debug!(%group, %error, "cannot acquire a group that was released for this node");

@@ -5,20 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::support::faulty_store::FaultyStore;
-use crate::support::test_cluster::{CallFault, TestCluster};
+use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use zajil_actors::accept::AcceptRequest;
 use zajil_actors::engine::Engine;
-use zajil_actors::runtime::shard_router::StoredOwnership;
-use zajil_actors::runtime::shard_router::ownership_store::CLUSTER;
-use zajil_actors::runtime::stored_format::GetStoredFormat;
-use zajil_cluster::OwnershipStore as _;
 use zajil_model::cluster::lease::NodeId;
-use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::RequestId;
 use zajil_model::instance::Instance;
 use zajil_model::message::Lane;
@@ -257,43 +251,4 @@ async fn unreachable_next_owner_does_not_block_a_drain() {
 
     assert_eq!(report.dropped, 0);
     assert_eq!(cluster.whatsapp.frames().len(), theirs.len() * 200);
-}
-
-#[tokio::test(start_paused = true)]
-async fn singles_are_merged_after_the_upgrade_without_a_pause() {
-    let (store, name) = (Arc::new(FaultyStore::default()), "of 0.5".to_owned());
-    CLUSTER.row((), ()).set(&*store, &name).await.unwrap();
-    let mut cluster = TestCluster::starting(store.clone(), 2).await;
-    for node in [1, 2] {
-        cluster.set_fault::<GetStoredFormat>(node, CallFault::PreviousFormat);
-    }
-    cluster.wait_until_balanced().await;
-    let rows = StoredOwnership::new(store, cluster.clock.clone());
-    let groups = async || {
-        rows.owner_rows(ShardGroup::all().collect())
-            .await
-            .unwrap()
-            .len()
-    };
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(0.5)).await;
-    let messages = vec![text("+966501234567", "hello"); 30];
-    let sent = cluster.send(1, &instance, messages).await.unwrap();
-    tokio::time::sleep(Duration::from_secs(20)).await;
-    assert_eq!(groups().await, 1_024);
-
-    for node in [1, 2] {
-        cluster.set_fault::<GetStoredFormat>(node, CallFault::Delay(Duration::ZERO));
-    }
-    cluster
-        .wait_for_status(sent.first.plus(29), Status::Sent)
-        .await;
-
-    assert_eq!(groups().await, 64);
-    let (gaps, interval) = (gaps(&cluster), Duration::from_secs(2));
-    assert_eq!(gaps.len(), 29);
-    assert!(
-        gaps.iter().all(|gap| gap.abs_diff(interval) < PAUSE),
-        "{gaps:?}"
-    );
 }

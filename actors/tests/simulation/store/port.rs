@@ -124,7 +124,6 @@ impl MessageLog for NodeStore {
         epoch: Epoch,
         lease: OwnLease,
     ) -> Result<Vec<ShardOpened>, StoreError> {
-        assert!(!shards.is_single(), "a new cluster has only whole groups");
         let shard = shards.first();
         if let Ok(owned) = self.owned(shard) {
             if epoch <= owned.epoch {
@@ -161,7 +160,7 @@ impl MessageLog for NodeStore {
             last: ids,
             ceiling: ids,
         };
-        Ok(vec![opened; shards.size().into()])
+        Ok(vec![opened; shards.shards().count()])
     }
 
     async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {

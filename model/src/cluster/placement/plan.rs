@@ -8,7 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::merge::{gather, singles_of};
 use super::{Move, limit_moves, max_in_motion, rank, rebalance};
 use crate::cluster::lease::shard::{ShardOwner, ShardRow};
 use crate::cluster::lease::{LeaseRow, NodeId, NodeState};
@@ -40,9 +39,7 @@ pub struct ClusterView<'a> {
     /// Whether the node is shutting down or has stepped aside. If so, it releases its groups even
     /// if it cannot offer them to any node.
     pub leaving: bool,
-    /// Whether all nodes can read whole groups.
-    pub may_merge: bool,
-    /// The rows of all whole groups and singles. Each shard is in exactly one of them.
+    /// The rows of all groups.
     pub rows: &'a BTreeMap<ShardGroup, ShardRow>,
     pub nodes: &'a BTreeMap<NodeId, LeaseRow>,
     /// Groups that this node holds, including those that are opening or closing.
@@ -50,15 +47,6 @@ pub struct ClusterView<'a> {
     /// Nodes that are missing in the gossip, are cut off, or did not acquire or confirm groups.
     /// They get no groups, even if their lease is valid.
     pub silent: &'a BTreeSet<NodeId>,
-}
-
-impl ClusterView<'_> {
-    /// Whether singles are left that have to be merged. A whole group beside them shows that
-    /// another node has begun to do so.
-    pub fn is_merging(&self) -> bool {
-        let singles = self.rows.keys().filter(|group| group.is_single()).count();
-        singles > 0 && (self.may_merge || singles < self.rows.len())
-    }
 }
 
 /// Action for one group.
@@ -72,8 +60,6 @@ pub enum ShardStep {
     Release,
     /// Drop the group: another node has acquired it in the meantime, or it stopped after an error.
     Drop,
-    /// Close the singles of this whole group, which this node all holds, and open the group.
-    Merge,
 }
 
 /// Actions, and the time of the next check if no event causes an earlier one.
@@ -121,10 +107,6 @@ impl ShardPlanner {
                 // The row is older than the held epoch: it was read before this node acquired the
                 // group.
                 Some(_) => {}
-                // The row of this single was read before this node merged it.
-                None if cluster
-                    .held_groups
-                    .contains_key(&ShardGroup::of(group.first())) => {}
                 None if row.owner == Some(cluster.me) => self.reacquire(&view, *group, &mut plan),
                 None if view.is_free(*group, row) => {
                     self.acquire_in_turn(&view, *group, now, &mut plan)
@@ -134,20 +116,8 @@ impl ShardPlanner {
             }
         }
         self.hand_over(&view, now, &mut plan);
-        if cluster.is_merging() {
-            self.merge(&view, &mut plan);
-        }
         plan.is_settled = plan.steps.is_empty() && view.is_settled();
         plan
-    }
-
-    fn merge(&self, view: &PlannerView<'_>, plan: &mut ShardPlan) {
-        if self.candidates.contains(&view.cluster.me.node) {
-            let is_gathered = |group: &ShardGroup| singles_of(*group).all(|one| view.holds(one));
-            let gathered = ShardGroup::all().filter(is_gathered);
-            plan.steps
-                .extend(gathered.map(|group| (group, ShardStep::Merge)));
-        }
     }
 
     /// Reacquires a group that this node owns according to the row, but does not hold. Either a
@@ -193,7 +163,7 @@ impl ShardPlanner {
     }
 
     /// Plans handovers. A draining node hands over all its groups. Other nodes hand over only the
-    /// groups that balance the cluster or are gathered for a merge, a few at a time.
+    /// groups that balance the cluster, a few at a time.
     fn hand_over(&self, view: &PlannerView<'_>, now: Mono, plan: &mut ShardPlan) {
         let me = view.cluster.me.node;
         if !self.candidates.contains(&me) {
@@ -219,14 +189,7 @@ impl ShardPlanner {
         if moves.iter().any(|planned| mine(&planned)) {
             plan.recheck_in(RECHECK_INTERVAL);
         }
-        // While any singles are left, only singles move between nodes that stay.
-        let has_singles = view.cluster.rows.keys().any(|group| group.is_single());
-        let shards: u16 = view.cluster.rows.keys().map(|group| group.size()).sum();
-        let limit = max_in_motion(if has_singles {
-            shards.into()
-        } else {
-            view.cluster.rows.len()
-        });
+        let limit = max_in_motion(view.cluster.rows.len());
         let room = limit.saturating_sub(view.in_motion());
         for planned in limit_moves(&moves, room).iter().filter(mine) {
             let hand_over = ShardStep::HandOver(Some(planned.to));
@@ -262,11 +225,7 @@ impl<'a> PlannerView<'a> {
             .iter()
             .filter_map(|(group, row)| Some((*group, of(row).filter(candidate)?)))
             .collect();
-        let moves = if cluster.is_merging() {
-            gather(cluster.rows, &candidates, &current)
-        } else {
-            rebalance(cluster.rows.keys().copied(), &candidates, &current)
-        };
+        let moves = rebalance(cluster.rows.keys().copied(), &candidates, &current);
         Self {
             cluster,
             candidates,
@@ -278,7 +237,6 @@ impl<'a> PlannerView<'a> {
     fn is_settled(&self) -> bool {
         let mut rows = self.cluster.rows.iter();
         self.moves.is_empty()
-            && !self.cluster.is_merging()
             && rows
                 .all(|(group, row)| self.current.contains_key(group) && !self.is_free(*group, row))
     }

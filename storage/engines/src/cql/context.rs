@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use tokio::runtime::Handle;
-use zajil_model::cluster::shard_group::ShardGroup;
-use zajil_model::id::{SHARDS, Shard};
+use zajil_model::id::Shard;
 use zajil_storage::FeedSignals;
 
 use super::db::CqlDatabase;
+use super::group::StoredGroup;
 use super::lifetime::GroupLifetime;
 use super::shared_requests::SharedRequests;
 use crate::projection::Budgets;
@@ -29,7 +29,7 @@ pub(super) struct OpenContext {
 #[derive(Clone, derive_more::Debug)]
 #[debug("GroupContext({group})")]
 pub(super) struct GroupContext {
-    pub(super) group: ShardGroup,
+    pub(super) group: StoredGroup,
     pub(super) db: Arc<CqlDatabase>,
     pub(super) handle: Handle,
     pub(super) lifetime: Arc<GroupLifetime>,
@@ -58,7 +58,7 @@ impl OpenContext {
         }
     }
 
-    pub(super) fn of(&self, group: ShardGroup, lifetime: Arc<GroupLifetime>) -> GroupContext {
+    pub(super) fn of(&self, group: StoredGroup, lifetime: Arc<GroupLifetime>) -> GroupContext {
         GroupContext {
             group,
             db: Arc::clone(&self.db),
@@ -87,19 +87,4 @@ impl ShardContext {
     pub(super) fn wait_for<T>(&self, read: impl Future<Output = T>) -> T {
         tokio::task::block_in_place(|| self.handle.block_on(read))
     }
-}
-
-/// Returns what the column `shard` contains for the head, the log and the flushes of a group. Whole
-/// groups follow the shards, so they need no tables of their own.
-pub(super) const fn stored_number(group: ShardGroup) -> i16 {
-    if group.is_single() {
-        group.first().number() as i16
-    } else {
-        (SHARDS + group.number()) as i16
-    }
-}
-
-/// Returns the position of a shard in its group.
-pub(super) const fn index_in(group: ShardGroup, shard: Shard) -> usize {
-    (shard.number() - group.first().number()) as usize
 }

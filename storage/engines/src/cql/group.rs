@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, Shared};
 use zajil_model::id::{Epoch, Shard, Tick};
 use zajil_storage::{Cursor, FeedKey, OwnLease, Result, ShardOpened, StoreError};
 
-use super::context::{GroupContext, index_in};
+use super::context::GroupContext;
 use super::group_head::{GroupHead, HeadWriter, ShardSummary};
 use super::log_clock::{CEILING_AHEAD, LogClock};
 use super::retry::retry_until_success;
@@ -16,12 +16,14 @@ use super::shared_requests::Urgency;
 
 mod acquire;
 mod deferred_rows;
-mod earlier;
+pub(super) mod earlier;
 mod flush;
 mod recover;
+mod stored_group;
 
 pub(super) use deferred_rows::DeferredRows;
 pub use recover::RecoveredGroup;
+pub(super) use stored_group::StoredGroup;
 
 #[derive(derive_more::Debug)]
 #[debug("OpenGroup({})", context.group)]
@@ -156,7 +158,7 @@ impl OpenGroup {
     }
 
     fn lazy(&self, shard: Shard) -> &LazyShard {
-        &self.shards[index_in(self.context.group, shard)]
+        &self.shards[self.context.group.index_of(shard)]
     }
 }
 

@@ -4,19 +4,17 @@
 //! neither a former owner nor a delayed request can revert an update. If the response is lost, the
 //! update is repeated. Then it either succeeds, or a read shows that the first attempt was stored.
 
-use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::Epoch;
 use zajil_model::time::Timestamp;
 use zajil_storage::{Result, StoreError, metrics};
 
-use super::context::{GroupContext, stored_number};
+use super::context::GroupContext;
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
+use super::group::StoredGroup;
 use super::random::random;
 use super::retry::Retries;
-use super::schema;
 use super::statements::Prepared;
 
 mod format;
@@ -46,18 +44,18 @@ impl StoredHead {
 
 /// Reads the head of a group with serial consistency: it includes all acknowledged updates, and
 /// completes those in progress.
-pub(super) async fn read(db: &CqlDatabase, group: ShardGroup) -> Result<Option<StoredHead>> {
+pub(super) async fn read(db: &CqlDatabase, group: StoredGroup) -> Result<Option<StoredHead>> {
     read_by(db, &db.statements.shards.row, group).await
 }
 
 pub(super) async fn read_by(
     db: &CqlDatabase,
     statement: &Prepared,
-    group: ShardGroup,
+    group: StoredGroup,
 ) -> Result<Option<StoredHead>> {
     type Columns = (i64, i64, Vec<u8>, Option<Vec<u8>>);
     let row = db
-        .read_first::<Columns>(statement, (stored_number(group),))
+        .read_first::<Columns>(statement, (group.stored_number(),))
         .await
         .map_err(|failed| failed.of("read the row of a group"))?;
     let Some((epoch, seq, head, redo)) = row else {
@@ -83,13 +81,12 @@ pub(super) struct AcquiredHead {
 /// gets the head of the last owner and the new epoch, and turns it into the head of the new owner.
 ///
 /// # Errors
-/// [`StoreError::Fenced`] if the group has this epoch or a higher one, or if it is a merged single
-/// that `begin` does not mark as merged again.
+/// [`StoreError::Fenced`] if the group has this epoch or a higher one, or the error of `begin`.
 pub(super) async fn acquire(
     db: &CqlDatabase,
-    group: ShardGroup,
+    group: StoredGroup,
     epoch: Option<Epoch>,
-    begin: &(dyn Fn(&mut GroupHead, Epoch) + Sync),
+    begin: &(dyn Fn(&mut GroupHead, Epoch) -> Result<()> + Sync),
 ) -> Result<AcquiredHead> {
     let owner = random();
     let mut pause = INITIAL_BACKOFF;
@@ -110,10 +107,7 @@ pub(super) async fn acquire(
             }
             answered => answered?,
         };
-        let stored = match &before {
-            Some(stored) => stored.clone(),
-            None => first_head(db, group, epoch).await?,
-        };
+        let stored = before.clone().unwrap_or_else(|| first_head(group));
         if stored.head.owner == owner {
             // The previous attempt succeeded, but its response was lost. `previous` is the head
             // that it has replaced.
@@ -125,9 +119,8 @@ pub(super) async fn acquire(
         next.seq += 1;
         next.head.owner = owner;
         next.head.next_flush_at = Some(stored.next_flush_at(db.clock.now()));
-        next.head.is_merged = false;
-        begin(&mut next.head, ours);
-        if ours <= stored.epoch || (stored.head.is_merged && !next.head.is_merged) {
+        begin(&mut next.head, ours)?;
+        if ours <= stored.epoch {
             return Err(StoreError::Fenced {
                 shard: group.first(),
                 ours,
@@ -152,41 +145,22 @@ pub(super) async fn acquire(
     Err(StoreError::io("acquire a group", last_error))
 }
 
-/// Returns what stands for the head of a group that has none yet. A whole group continues the epochs
-/// of its singles, and has to merge them unless none ever had an owner.
-async fn first_head(
-    db: &CqlDatabase,
-    group: ShardGroup,
-    epoch: Option<Epoch>,
-) -> Result<StoredHead> {
+/// Returns what stands for the head of a group that has none yet.
+fn first_head(group: StoredGroup) -> StoredHead {
     let mut first = StoredHead::default();
-    if !group.is_single() {
-        schema::mark_groups(db).await?;
-        let singles = Vec::from_iter(group.shards().map(|shard| shard.number() as i16));
-        let visit = |(epoch,): (i64,)| {
-            first.epoch = first.epoch.max(Epoch(epoch as u64));
-            ControlFlow::Continue(())
-        };
-        let (statement, count) = (&db.statements.shards.epochs, singles.len());
-        let read = db.scan_partitions(statement, count, count, (singles, count as i32), visit);
-        read.await
-            .map_err(|failed| failed.of("read the row of a shard"))?;
-    }
-    if group.is_single() || (first.epoch == Epoch(0) && epoch <= Some(Epoch(1))) {
-        first.head.shards = vec![ShardSummary::default(); group.size().into()];
-    }
-    Ok(first)
+    first.head.shards = vec![ShardSummary::default(); group.shards().count()];
+    first
 }
 
 /// Tries once to update a head. The inner error means that the outcome is unknown.
 async fn write(
     db: &CqlDatabase,
-    group: ShardGroup,
+    group: StoredGroup,
     before: Option<&StoredHead>,
     next: &StoredHead,
     redo: Option<&[u8]>,
 ) -> Result<Result<bool, String>> {
-    let number = stored_number(group);
+    let number = group.stored_number();
     let (epoch, seq, head) = (
         next.epoch.0 as i64,
         next.seq as i64,
@@ -227,10 +201,6 @@ impl HeadWriter {
             applied: AtomicU64::new(0),
             stored: tokio::sync::Mutex::new(StoredHead { redo, ..stored }),
         }
-    }
-
-    pub(super) fn into_stored(self) -> StoredHead {
-        self.stored.into_inner()
     }
 
     /// Reports that a flush is in the table. The next update stores this.

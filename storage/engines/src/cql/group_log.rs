@@ -11,7 +11,7 @@ use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_storage::Result;
 use zajil_tasks::{try_join_all, try_join_some_at_a_time};
 
-use super::context::{GroupContext, stored_number};
+use super::context::GroupContext;
 use super::group_head::GroupHead;
 use super::log_clock::{hour, shard_of};
 use super::log_table::{self, LogRecord};
@@ -60,16 +60,10 @@ pub(super) async fn write(
     write: LogWrite,
     records: Vec<NewRecord>,
 ) -> Result<()> {
-    let is_single = context.group.is_single();
-    let mut partitions: BTreeMap<i16, Vec<_>> = BTreeMap::new();
-    if !is_single {
-        partitions.insert(stored_number(context.group), vec![encode(&records)]);
-    }
-    for record in records {
-        if is_single || record.is_chunk {
-            let rows = partitions.entry(shard_of(record.lsn).number() as i16);
-            rows.or_default().push((record.lsn, record.payload));
-        }
+    let mut partitions = BTreeMap::from([(context.group.stored_number(), vec![encode(&records)])]);
+    for record in records.into_iter().filter(|record| record.is_chunk) {
+        let rows = partitions.entry(shard_of(record.lsn).number() as i16);
+        rows.or_default().push((record.lsn, record.payload));
     }
     let put = |(number, rows)| log_table::write(context, number, write, rows);
     try_join_all(partitions.into_iter().map(put))
@@ -120,7 +114,7 @@ pub(super) async fn tail_with_gaps(
 pub(super) async fn rows(context: &GroupContext, head: &GroupHead) -> Result<Vec<LogRecord>> {
     let (group, first) = (context.group, hour(head.flushed_to).max(head.floor));
     let hours = first..=hour(head.log_ceiling.id(group.first()));
-    let starts = hours.map(|hour| ((stored_number(group), hour), head.flushed_to));
+    let starts = hours.map(|hour| ((group.stored_number(), hour), head.flushed_to));
     let starts = BTreeMap::from_iter(starts);
     read(context, starts).await
 }

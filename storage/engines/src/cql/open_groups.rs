@@ -140,7 +140,7 @@ impl CqlInner {
         }
         for ServedGroup { open, .. } in self.groups() {
             let reason = open.context.lifetime.stalled();
-            stalled.extend(reason.map(|reason| (open.context.group, reason)));
+            stalled.extend(reason.map(|reason| (open.context.group.whole(), reason)));
         }
         stalled
     }
@@ -180,7 +180,7 @@ impl CqlInner {
     }
 
     fn open_lock(&self, group: ShardGroup) -> &tokio::sync::Mutex<()> {
-        &self.open_locks[usize::from(group.first().number())]
+        &self.open_locks[usize::from(group.number())]
     }
 
     pub(super) async fn open_group(
@@ -192,13 +192,11 @@ impl CqlInner {
         self.check()?;
         let changing = Transition::new(&self, group, epoch, Arc::default());
         let _one_at_a_time = self.open_lock(group).lock().await;
-        for shard in group.shards() {
-            let Ok(ServedGroup { open, .. }) = self.serving(shard) else {
-                continue;
-            };
+        let shard = group.first();
+        if let Ok(ServedGroup { open, .. }) = self.serving(shard) {
             let (current, is_alive) = (open.epoch, open.context.lifetime.ensure_open().is_ok());
             match epoch {
-                None if is_alive && open.context.group == group => return Ok(open.summary().await),
+                None if is_alive => return Ok(open.summary().await),
                 Some(ours) if ours <= current => {
                     return Err(StoreError::Fenced {
                         shard,
@@ -210,7 +208,7 @@ impl CqlInner {
             }
         }
         let (node, begun) = (&self.open_context, self.db.clock.mono());
-        let context = node.of(group, Arc::clone(&changing.lifetime));
+        let context = node.of(group.into(), Arc::clone(&changing.lifetime));
         // `drop_group` ends this attempt at once, so that the next one does not have to wait for
         // it.
         let acquired = tokio::select! {
@@ -260,7 +258,7 @@ impl CqlInner {
         else {
             return Ok(());
         };
-        let (group, lifetime) = (open.context.group, &open.context.lifetime);
+        let (group, lifetime) = (open.context.group.whole(), &open.context.lifetime);
         let _one_at_a_time = self.open_lock(group).lock().await;
         let _changing = Transition::new(&self, group, Some(epoch), Arc::clone(lifetime));
         if self.remove(shard, epoch).is_none() {
@@ -286,10 +284,8 @@ impl CqlInner {
     pub(super) fn drop_group(&self, shard: Shard, epoch: Epoch) {
         // Locked throughout, so that a group cannot slip from one list to the other.
         let changing = self.changing.lock();
-        for group in [ShardGroup::of(shard), ShardGroup::single(shard)] {
-            if let Some(lifetime) = changing.get(&(group, epoch)) {
-                lifetime.end(StoreError::NotOpen(shard));
-            }
+        if let Some(lifetime) = changing.get(&(ShardGroup::of(shard), epoch)) {
+            lifetime.end(StoreError::NotOpen(shard));
         }
         if let Some(served) = self.remove(shard, epoch) {
             served.open.context.lifetime.end(StoreError::NotOpen(shard));

@@ -13,15 +13,13 @@ use zajil_model::id::{MessageId, Shard, Tick};
 use zajil_storage::{Result, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
-use super::context::index_in;
-use super::group::DeferredRows;
+use super::group::{DeferredRows, StoredGroup, earlier};
 use super::group_head::{self, GroupHead, StoredHead};
 use super::kv_table::Access;
 use super::lifetime::GroupLifetime;
 use super::replay::Replay;
 use super::shard::{ShardProjection, build_projection};
 use super::shared_requests::Urgency;
-use super::statements::Prepared;
 use super::{CqlInner, group_log, redo_log, writer};
 use crate::codec::Record;
 use crate::projection::Positioned;
@@ -78,7 +76,7 @@ pub(super) async fn read_final(
     shared: &Arc<CqlInner>,
     shard: Shard,
 ) -> Result<Option<(ShardProjection, Tick)>> {
-    let (group, stored) = read_head(shared, &shared.db.statements.shards.row, shard).await?;
+    let (group, stored) = earlier::read_head(&shared.db, shard).await?;
     let Some(stored) = stored else {
         return Ok(None);
     };
@@ -126,8 +124,9 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ReadView> {
         ));
     });
     // A serial read would compete with the takeover for the same row.
-    let (group, stored) = read_head(shared, &shared.db.statements.shards.row_quorum, shard).await?;
-    let stored = stored.unwrap_or_default();
+    let (db, group) = (&shared.db, ShardGroup::of(shard).into());
+    let read = group_head::read_by(db, &db.statements.shards.row_quorum, group);
+    let stored = Box::pin(read).await?.unwrap_or_default();
     let (projection, replay) = assemble(shared, group, shard, &stored, lifetime).await?;
     Ok(ReadView {
         projection: Arc::new(projection),
@@ -135,23 +134,9 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ReadView> {
     })
 }
 
-/// Returns the group that has the data of a shard, and its head.
-async fn read_head(
-    shared: &CqlInner,
-    statement: &Prepared,
-    shard: Shard,
-) -> Result<(ShardGroup, Option<StoredHead>)> {
-    let (whole, single) = (ShardGroup::of(shard), ShardGroup::single(shard));
-    let read = |group| Box::pin(group_head::read_by(&shared.db, statement, group));
-    Ok(match read(whole).await? {
-        Some(stored) if !stored.head.awaits_merge() => (whole, Some(stored)),
-        _ => (single, read(single).await?),
-    })
-}
-
 async fn assemble(
     shared: &CqlInner,
-    group: ShardGroup,
+    group: StoredGroup,
     shard: Shard,
     stored: &StoredHead,
     lifetime: Arc<GroupLifetime>,
@@ -163,7 +148,7 @@ async fn assemble(
     let tail = group_log::tail(&context, head, Some(shard)).await?;
     let mut replay = Replay::of(&tail)?;
     let appends = replay.appends.remove(&shard);
-    let summary = head.shards.get(index_in(group, shard)).copied();
+    let summary = head.shards.get(group.index_of(shard)).copied();
     let (summary, appends) = (summary.unwrap_or_default(), appends.unwrap_or_default());
     let context = context.of(shard);
     let projection = build_projection(context, Access::ReadView, node.budgets, summary, appends);

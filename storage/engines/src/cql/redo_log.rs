@@ -7,13 +7,13 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::Shard;
 use zajil_storage::Result;
 use zajil_tasks::try_join_all;
 
-use super::context::{GroupContext, ShardContext, stored_number};
+use super::context::{GroupContext, ShardContext};
 use super::either_values::EitherValues;
+use super::group::StoredGroup;
 use super::group_head::{FlushRecord, StoredHead};
 use super::kv_table::ShardChanges;
 use super::missing;
@@ -79,7 +79,7 @@ fn decode(bytes: &[u8]) -> Result<KvChanges> {
 
 /// Returns the flush of a group: for each changed shard, its number and what [`encode`] returns. A
 /// single has only the latter.
-pub(super) fn join(group: ShardGroup, shards: &[ShardChanges]) -> Vec<u8> {
+pub(super) fn join(group: StoredGroup, shards: &[ShardChanges]) -> Vec<u8> {
     let mut out = Vec::new();
     for changes in shards {
         if !group.is_single() {
@@ -92,7 +92,7 @@ pub(super) fn join(group: ShardGroup, shards: &[ShardChanges]) -> Vec<u8> {
 }
 
 /// Reverses [`join`].
-fn split(group: ShardGroup, body: &[u8]) -> Result<Vec<(Shard, &[u8])>> {
+fn split(group: StoredGroup, body: &[u8]) -> Result<Vec<(Shard, &[u8])>> {
     if group.is_single() {
         return Ok(vec![(group.first(), body)]);
     }
@@ -169,7 +169,7 @@ pub(super) async fn write_parts(
     parts: &[&[u8]],
 ) -> Result<()> {
     let GroupContext { db, lifetime, .. } = context;
-    let (number, seq) = (stored_number(context.group), redo.seq as i64);
+    let (number, seq) = (context.group.stored_number(), redo.seq as i64);
     for (index, body) in (0_i32..).zip(parts) {
         let values = (number, slot(redo.seq), index, seq, *body, redo.at);
         retry_until_success(lifetime, "write a flush", move || async move {
@@ -187,7 +187,7 @@ pub(super) async fn write_parts(
 /// happens only after they were written to the table.
 async fn read_parts(context: &GroupContext, redo: FlushRecord) -> Result<Option<Vec<u8>>> {
     let GroupContext { db, lifetime, .. } = context;
-    let values = (stored_number(context.group), slot(redo.seq));
+    let values = (context.group.stored_number(), slot(redo.seq));
     let (parts, is_replaced) = retry_until_success(lifetime, "read a flush", move || async move {
         let mut parts: BTreeMap<i32, Vec<u8>> = BTreeMap::new();
         let mut is_replaced = false;

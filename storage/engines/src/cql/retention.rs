@@ -11,7 +11,6 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{Result, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
-use super::context::stored_number;
 use super::group::OpenGroup;
 use super::group_head::GroupHead;
 use super::lifetime::GroupLifetime;
@@ -130,11 +129,7 @@ async fn drop_logs(open: &OpenGroup) -> Result<()> {
             _ => flushed,
         });
     }
-    let floor = if group.is_single() {
-        floors[0]
-    } else {
-        drop_hours(open, stored_number(group), head.floor, flushed).await?
-    };
+    let floor = drop_hours(open, group.stored_number(), head.floor, flushed).await?;
     let change = |head: &mut GroupHead| {
         head.floor = floor;
         for (summary, floor) in head.shards.iter_mut().zip(&floors) {

@@ -230,7 +230,7 @@ statements! {
 
     ShardStatements {
         row: Serial = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
-        epochs: Read = "SELECT epoch FROM KEYSPACE.shards WHERE shard IN ? LIMIT ?",
+        all: Scan = "SELECT shard, epoch, head FROM KEYSPACE.shards",
         row_quorum: Read = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
         insert: Conditional =
             "INSERT INTO KEYSPACE.shards (epoch, seq, head, shard) VALUES (?, ?, ?, ?) \

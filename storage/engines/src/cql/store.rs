@@ -7,11 +7,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use zajil_model::cluster::shard_group::ShardGroup;
+use zajil_model::cluster::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
+use zajil_storage::earlier::Singles;
 use zajil_storage::{
     Append, AppendCallback, Blob, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
     FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
@@ -208,7 +209,7 @@ impl MessageLog for CqlStore {
         lease: OwnLease,
     ) -> Result<Vec<ShardOpened>> {
         let opening = Arc::clone(&self.shared).open_group(group, Some(epoch), Some(lease));
-        Ok(vec![self.run(opening).await?; group.size().into()])
+        Ok(vec![self.run(opening).await?; GROUP_SHARDS.into()])
     }
 
     async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<()> {
@@ -449,6 +450,15 @@ impl Store for CqlStore {
         let shared = Arc::clone(&self.shared);
         self.run(async move { shared.forget_person(account, &recipient, until).await })
             .await
+    }
+
+    async fn raise_format(&self) -> Result<()> {
+        self.request(|db| async move { super::schema::raise_format(&db).await })
+            .await
+    }
+
+    fn singles(&self) -> Option<&dyn Singles> {
+        Some(self)
     }
 
     async fn scan_rows(&self, from: Option<Blob>) -> Result<ScanPage> {

@@ -80,7 +80,7 @@ async fn backfill_step(shared: &CqlInner, shard: Shard) -> Result<()> {
 async fn report_stalled(shared: Weak<CqlInner>) {
     let mut reported = BTreeSet::new();
     while let Some(now) = shared.upgrade().map(|shared| shared.stalled_groups()) {
-        metrics::cql_shards_stalled(now.keys().map(|group| usize::from(group.size())).sum());
+        metrics::cql_shards_stalled(now.keys().flat_map(|group| group.shards()).count());
         for (group, reason) in &now {
             if reported.insert(*group) {
                 tracing::warn!(%group, reason, "a shard is stalled: the database refuses its requests; retrying");

@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::cluster::lease::Incarnation;
-use crate::id::Shard;
 
 mod settling;
 
@@ -17,27 +16,25 @@ fn owner(node: u64) -> ShardOwner {
     }
 }
 
-fn single(number: u16) -> ShardGroup {
-    ShardGroup::single(Shard::new(number).unwrap())
+fn nth(number: usize) -> ShardGroup {
+    ShardGroup::all().nth(number).unwrap()
 }
 
-/// Some singles and nodes. Each node is alive, in its first incarnation.
+/// Some groups and nodes. Each node is alive, in its first incarnation.
 struct TestCluster {
     rows: BTreeMap<ShardGroup, ShardRow>,
     nodes: BTreeMap<NodeId, LeaseRow>,
     held_groups: BTreeMap<ShardGroup, Epoch>,
     silent: BTreeSet<NodeId>,
     leaving: bool,
-    may_merge: bool,
 }
 
 impl TestCluster {
-    fn new(singles: u16, nodes: u64) -> Self {
+    fn new(groups: u16, nodes: u64) -> Self {
         let nodes = 1..=nodes;
         Self {
-            rows: Shard::all()
-                .map(ShardGroup::single)
-                .take(usize::from(singles))
+            rows: ShardGroup::all()
+                .take(usize::from(groups))
                 .map(|s| (s, ShardRow::default()))
                 .collect(),
             nodes: nodes
@@ -46,7 +43,6 @@ impl TestCluster {
             held_groups: BTreeMap::new(),
             silent: BTreeSet::new(),
             leaving: false,
-            may_merge: false,
         }
     }
 
@@ -78,7 +74,6 @@ impl TestCluster {
         ClusterView {
             me: owner(node),
             leaving: self.leaving,
-            may_merge: self.may_merge,
             rows: &self.rows,
             nodes: &self.nodes,
             held_groups: &self.held_groups,
@@ -101,26 +96,26 @@ fn count_acquired(plan: &ShardPlan) -> usize {
 fn handovers(plan: &ShardPlan) -> Vec<(ShardGroup, Option<NodeId>)> {
     let hand_over = |(group, step): (&ShardGroup, &ShardStep)| match step {
         ShardStep::HandOver(to) => Some((*group, *to)),
-        ShardStep::Acquire | ShardStep::Release | ShardStep::Drop | ShardStep::Merge => None,
+        ShardStep::Acquire | ShardStep::Release | ShardStep::Drop => None,
     };
     plan.steps.iter().filter_map(hand_over).collect()
 }
 
 #[test]
 fn late_plan_marks_the_shards_of_other_nodes() {
-    let (cluster, mut planner) = (TestCluster::new(100, 2), ShardPlanner::default());
+    let (cluster, mut planner) = (TestCluster::new(60, 2), ShardPlanner::default());
     cluster.plan(1, &mut planner, at(0));
 
     let late = cluster.plan(1, &mut planner, at(1));
 
     let other = cluster.plan(2, &mut ShardPlanner::default(), at(0));
-    assert_eq!(count_acquired(&late), 100);
+    assert_eq!(count_acquired(&late), 60);
     assert!(late.of_others.iter().eq(other.steps.keys()));
 }
 
 #[test]
 fn each_free_shard_has_one_preferred_node() {
-    let cluster = TestCluster::new(100, 3);
+    let cluster = TestCluster::new(60, 3);
 
     let taken: Vec<ShardPlan> = (1..=3)
         .map(|node| cluster.plan(node, &mut ShardPlanner::default(), at(0)))
@@ -132,13 +127,9 @@ fn each_free_shard_has_one_preferred_node() {
         .collect();
     assert_eq!(
         (all.len(), taken.iter().map(count_acquired).sum::<usize>()),
-        (100, 100)
+        (60, 60)
     );
-    assert!(
-        taken
-            .iter()
-            .all(|plan| (33..=34).contains(&count_acquired(plan)))
-    );
+    assert!(taken.iter().all(|plan| count_acquired(plan) == 20));
 }
 
 #[test]
@@ -162,7 +153,7 @@ fn next_owner_waits_for_the_handover_request() {
 
 #[test]
 fn next_node_acquires_what_the_preferred_one_does_not() {
-    let (cluster, mut planner) = (TestCluster::new(100, 3), ShardPlanner::default());
+    let (cluster, mut planner) = (TestCluster::new(60, 3), ShardPlanner::default());
 
     let first = cluster.plan(1, &mut planner, at(0));
     let second = cluster.plan(1, &mut planner, at(1));
@@ -173,7 +164,7 @@ fn next_node_acquires_what_the_preferred_one_does_not() {
         count_acquired(&first) < count_acquired(&second)
             && count_acquired(&second) < count_acquired(&third)
     );
-    assert_eq!(count_acquired(&third), 100);
+    assert_eq!(count_acquired(&third), 60);
 }
 
 #[test]
@@ -186,7 +177,7 @@ fn changed_row_restarts_the_wait() {
     cluster.plan(second_choice, &mut planner, at(0));
 
     cluster.rows.insert(
-        single(0),
+        nth(0),
         ShardRow {
             epoch: Epoch(4),
             ..ShardRow::default()
@@ -269,17 +260,17 @@ fn only_newer_rows_drop_a_held_group() {
         .rows
         .values_mut()
         .for_each(|row| row.epoch = Epoch(5));
-    cluster.held_groups = BTreeMap::from([(single(0), Epoch(4)), (single(1), Epoch(6))]);
+    cluster.held_groups = BTreeMap::from([(nth(0), Epoch(4)), (nth(1), Epoch(6))]);
 
     let plan = cluster.plan(1, &mut ShardPlanner::default(), at(0));
 
-    assert_eq!(plan.steps, BTreeMap::from([(single(0), ShardStep::Drop)]));
+    assert_eq!(plan.steps, BTreeMap::from([(nth(0), ShardStep::Drop)]));
 }
 
 #[test]
 fn rebalancing_waits_for_stable_nodes_and_moves_few_shards() {
     let (cluster, mut planner) = (
-        TestCluster::new(100, 2).owned_by(1).holding(1),
+        TestCluster::new(60, 2).owned_by(1).holding(1),
         ShardPlanner::default(),
     );
 
@@ -292,7 +283,7 @@ fn rebalancing_waits_for_stable_nodes_and_moves_few_shards() {
     );
     assert_eq!(
         (handovers(&calm).len(), calm.recheck_after),
-        (max_in_motion(100), Some(RECHECK_INTERVAL))
+        (max_in_motion(60), Some(RECHECK_INTERVAL))
     );
     assert!(
         handovers(&calm)
@@ -304,10 +295,10 @@ fn rebalancing_waits_for_stable_nodes_and_moves_few_shards() {
 #[test]
 fn unstable_node_causes_no_moves() {
     let (cluster, mut planner) = (
-        TestCluster::new(100, 2).owned_by(1).holding(1),
+        TestCluster::new(60, 2).owned_by(1).holding(1),
         ShardPlanner::default(),
     );
-    let without = TestCluster::new(100, 1).owned_by(1).holding(1);
+    let without = TestCluster::new(60, 1).owned_by(1).holding(1);
 
     for second in 0..60 {
         let seen = if second % 9 < 5 { &cluster } else { &without };
@@ -317,27 +308,27 @@ fn unstable_node_causes_no_moves() {
 
 #[test]
 fn moving_shards_count_towards_the_limit() {
-    let mut cluster = TestCluster::new(100, 2).owned_by(1);
-    for number in 0..3 {
+    let mut cluster = TestCluster::new(60, 2).owned_by(1);
+    for number in 0..2 {
         let row = ShardRow {
             owner: None,
             epoch: Epoch(2),
             next: Some(NodeId(2)),
         };
-        cluster.rows.insert(single(number), row);
+        cluster.rows.insert(nth(number), row);
     }
     let (cluster, mut planner) = (cluster.holding(1), ShardPlanner::default());
     cluster.plan(1, &mut planner, at(0));
 
     assert_eq!(
         handovers(&cluster.plan(1, &mut planner, at(10))).len(),
-        max_in_motion(100) - 3
+        max_in_motion(60) - 2
     );
 }
 
 #[test]
 fn silent_node_gets_no_shards() {
-    let mut cluster = TestCluster::new(100, 2).owned_by(1).holding(1);
+    let mut cluster = TestCluster::new(60, 2).owned_by(1).holding(1);
     cluster.silent.insert(NodeId(2));
     let mut planner = ShardPlanner::default();
     cluster.plan(1, &mut planner, at(0));
@@ -347,7 +338,7 @@ fn silent_node_gets_no_shards() {
 
 #[test]
 fn silent_node_does_not_delay_moves_to_others() {
-    let mut cluster = TestCluster::new(100, 3).owned_by(1).holding(1);
+    let mut cluster = TestCluster::new(60, 3).owned_by(1).holding(1);
     let mut planner = ShardPlanner::default();
     cluster.plan(1, &mut planner, at(0));
 
@@ -355,14 +346,14 @@ fn silent_node_does_not_delay_moves_to_others() {
         cluster.silent = BTreeSet::from([NodeId(node)]);
         let given = handovers(&cluster.plan(1, &mut planner, at(10)));
 
-        assert_eq!(given.len(), max_in_motion(100));
+        assert_eq!(given.len(), max_in_motion(60));
         assert!(given.iter().all(|(_, to)| *to == Some(NodeId(5 - node))));
     }
 }
 
 #[test]
 fn draining_node_hands_over_all_shards_at_once() {
-    let cluster = TestCluster::new(100, 3)
+    let cluster = TestCluster::new(60, 3)
         .owned_by(1)
         .holding(1)
         .with_state(1, NodeState::Draining);
@@ -374,7 +365,7 @@ fn draining_node_hands_over_all_shards_at_once() {
             .iter()
             .filter(|(_, to)| *to == Some(NodeId(node)))
             .count();
-        assert_eq!(to, 50, "to node {node}");
+        assert_eq!(to, 30, "to node {node}");
     }
 }
 
@@ -392,7 +383,7 @@ fn single_node_keeps_its_shards_until_it_shuts_down() {
     assert_eq!(handovers(&kept), []);
     assert_eq!(
         handovers(&left),
-        [0, 1, 2].map(|number| (single(number), None))
+        [0, 1, 2].map(|number| (nth(number), None))
     );
 }
 
@@ -404,7 +395,7 @@ fn draining_node_releases_shards_that_it_does_not_hold() {
 
     let plan = cluster.plan(1, &mut ShardPlanner::default(), at(0));
 
-    let released = [0, 1].map(|number| (single(number), ShardStep::Release));
+    let released = [0, 1].map(|number| (nth(number), ShardStep::Release));
     assert_eq!(plan.steps, BTreeMap::from(released));
 }
 

@@ -11,12 +11,11 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use futures_util::FutureExt as _;
-use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, MessageId, Tick};
 use zajil_storage::{Result, ShardOpened, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all};
 
-use super::{DeferredRows, LazyShard, OpenGroup, earlier};
+use super::{DeferredRows, LazyShard, OpenGroup, StoredGroup};
 use crate::cql::context::{GroupContext, OpenContext};
 use crate::cql::group_head::{self, AcquiredHead, GroupHead, HeadWriter, ShardSummary};
 use crate::cql::log_clock::{LogClock, hour, last_before};
@@ -39,10 +38,7 @@ impl OpenGroup {
         context: GroupContext,
         epoch: Option<Epoch>,
     ) -> Result<(Self, ShardOpened)> {
-        let mut acquired = node.acquire_head(&context, epoch, &|_| {}).await?;
-        if acquired.stored.head.awaits_merge() {
-            acquired = Box::pin(earlier::merge(node, &context, acquired.stored)).await?;
-        }
+        let acquired = node.acquire_head(&context, epoch).await?;
         Box::pin(Self::open(node, context, acquired, None)).await
     }
 
@@ -105,38 +101,35 @@ impl OpenGroup {
 }
 
 impl OpenContext {
-    /// Writes the new epoch to the head. `change` is stored with the same write.
-    pub(super) async fn acquire_head(
+    /// Writes the new epoch to the head.
+    async fn acquire_head(
         &self,
         context: &GroupContext,
         epoch: Option<Epoch>,
-        change: &(dyn Fn(&mut GroupHead) + Sync),
     ) -> Result<AcquiredHead> {
         context.lifetime.ensure_open()?;
         let begin = |head: &mut GroupHead, epoch| {
-            change(head);
-            if head.is_all_flushed(context.group) && !head.awaits_merge() {
+            if head.awaits_merge() {
+                let detail = "its migration is not finished";
+                return Err(StoreError::corrupt("head of a group", detail));
+            }
+            if head.is_all_flushed(context.group) {
                 self.begin(context.group, epoch, head, &[]);
             }
+            Ok(())
         };
         Box::pin(group_head::acquire(&self.db, context.group, epoch, &begin)).await
     }
 
     /// Seals the records of former owners, and sets the limits of the new owner above all of them.
-    pub(super) fn begin(
-        &self,
-        group: ShardGroup,
-        epoch: Epoch,
-        head: &mut GroupHead,
-        tail: &[LogRecord],
-    ) {
+    fn begin(&self, group: StoredGroup, epoch: Epoch, head: &mut GroupHead, tail: &[LogRecord]) {
         let seen = tail
             .iter()
             .filter_map(|record| Some((record.epoch, MessageId::new(record.lsn)?)));
         head.seals.seal_below(epoch, seen);
         let (log, now) = (self.log_clock(group, head.log_ceiling), self.db.clock.now());
         let first = log.first_lsn(now);
-        if (head.flushed_to, head.log_ceiling) == (0, Tick(0)) {
+        if head.is_unused() {
             head.floor = hour(first);
             head.shards.fill(ShardSummary {
                 floor: hour(first),
@@ -153,7 +146,7 @@ impl OpenContext {
     }
 
     /// Creates the log clock of a group without records above `last`.
-    fn log_clock(&self, group: ShardGroup, last: Tick) -> LogClock {
+    fn log_clock(&self, group: StoredGroup, last: Tick) -> LogClock {
         LogClock::new(group.first(), last, last, Arc::clone(&self.seen_tick))
     }
 

@@ -51,7 +51,7 @@ impl OpenGroup {
     /// Flushes until the group is closed. The first pause depends on the group, so that groups
     /// which were acquired together do not flush together.
     pub(in crate::cql) async fn flush_periodically(self: Arc<Self>, every: Duration) {
-        let number = u32::from(self.context.group.number());
+        let number = u32::from(self.context.group.whole().number());
         let mut pause = every * (number + 1) / u32::from(GROUPS);
         loop {
             self.context.lifetime.sleep(pause).await;

@@ -47,8 +47,9 @@ pub struct RecoveredGroup {
 }
 
 impl CqlStore {
-    /// Makes the tables of a whole group agree, and writes off what they lack. All nodes must be
-    /// stopped, and sending must be on hold. Returns `None` if the whole group never had an owner.
+    /// Makes the tables of a group agree, and writes off what they lack. All nodes must be
+    /// stopped, and sending must be on hold. Returns `None` if the group never had an owner, or
+    /// still has to be migrated.
     ///
     /// # Errors
     /// The database has failed for ten seconds. The call can be repeated.
@@ -56,7 +57,7 @@ impl CqlStore {
         let shared = Arc::clone(&self.shared);
         self.run(async move {
             let node = &shared.open_context;
-            let context = node.of(group, Arc::default());
+            let context = node.of(group.into(), Arc::default());
             let ttl = time_to_live(shared.config.retention, shared.db.clock.now());
             let recovered = tokio::select! {
                 recovered = Box::pin(recover(node, &context, ttl)) => recovered,
@@ -118,7 +119,10 @@ async fn take_over(
     context: &GroupContext,
     survey: &Survey,
 ) -> Result<(Arc<OpenGroup>, MissingData)> {
-    let correct = |head: &mut GroupHead, _: Epoch| survey.correct(head);
+    let correct = |head: &mut GroupHead, _: Epoch| {
+        survey.correct(head);
+        Ok(())
+    };
     let epoch = Some(survey.epoch.next());
     let acquire = group_head::acquire(&context.db, context.group, epoch, &correct);
     let stored = Box::pin(acquire).await?.stored;

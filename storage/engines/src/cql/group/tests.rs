@@ -15,7 +15,6 @@ use zajil_storage::{
 
 use super::*;
 use crate::codec::{self, Record};
-use crate::cql::context::stored_number;
 use crate::cql::group_head::{self, StoredHead};
 use crate::cql::group_log::{self, LogWrite, NewRecord};
 use crate::cql::kv_table::{FlushKind, ShardChanges};
@@ -29,22 +28,19 @@ mod recover;
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn groups_and_singles_move_without_loss() {
+fn groups_move_without_loss() {
     TestKeyspace::with(async |keyspace| {
         let stores = [keyspace.store().await, keyspace.store().await];
-        let single = |number: u16| ShardGroup::single(whole(number + 20).first());
-        for group in [whole, single] {
-            committed_flush_is_applied(&stores, group(0), 100).await;
-            committed_flush_is_applied(&stores, group(1), 600_000).await;
-            handover_takes_two_updates(&stores, group(2)).await;
-            flush_during_release_is_kept(&stores, group(3)).await;
-            replay_writes_missing_rows(&stores, group(4)).await;
-            export_writes_missing_rows(&stores, group(14)).await;
-            late_record_is_sealed_out(&stores, group(5)).await;
-            export_ends_behind_readers(&keyspace, &stores[0], group(6)).await;
-            flush_timestamps_stay_current(&keyspace, &stores[0], group(7)).await;
-            slow_clock_overwrites_rows(&keyspace, &stores[0], group(8)).await;
-        }
+        committed_flush_is_applied(&stores, whole(0), 100).await;
+        committed_flush_is_applied(&stores, whole(1), 600_000).await;
+        handover_takes_two_updates(&stores, whole(2)).await;
+        flush_during_release_is_kept(&stores, whole(3)).await;
+        replay_writes_missing_rows(&stores, whole(4)).await;
+        export_writes_missing_rows(&stores, whole(14)).await;
+        late_record_is_sealed_out(&stores, whole(5)).await;
+        export_ends_behind_readers(&keyspace, &stores[0], whole(6)).await;
+        flush_timestamps_stay_current(&keyspace, &stores[0], whole(7)).await;
+        slow_clock_overwrites_rows(&keyspace, &stores[0], whole(8)).await;
         silence_begins_with_the_last_outcome(&keyspace, whole(9)).await;
         late_chunk_revives_nothing(&stores, whole(10)).await;
         only_shards_with_work_are_loaded(&stores, whole(11)).await;
@@ -54,7 +50,7 @@ fn groups_and_singles_move_without_loss() {
 }
 
 async fn stored_head(store: &CqlStore, group: ShardGroup) -> StoredHead {
-    let read = group_head::read(&store.shared.db, group);
+    let read = group_head::read(&store.shared.db, group.into());
     Box::pin(read).await.unwrap().unwrap()
 }
 
@@ -81,7 +77,7 @@ async fn log_only(open: &OpenGroup, entries: Vec<Entry>) -> (LogWrite, Vec<(u64,
 }
 
 fn row(group: ShardGroup, value: &str) -> RowWrite {
-    let key = RowKey::new(Table::Checkpoints, stored_number(group).to_be_bytes(), b"");
+    let key = RowKey::new(Table::Checkpoints, group.number().to_be_bytes(), b"");
     RowWrite::put(key, value.into())
 }
 

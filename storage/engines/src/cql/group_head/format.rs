@@ -1,21 +1,18 @@
 //! Contents of a head, and its stored formats.
 
 use zajil_model::cluster::lease::shard::LogSeals;
-use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{AccountId, Epoch, SHARD_BITS, Tick};
 use zajil_model::time::Timestamp;
 use zajil_model::time::clock_watch::MAX_STEP;
 use zajil_storage::{Result, StoreError};
 
 use crate::codec::varint::{self, Reader};
+use crate::cql::group::StoredGroup;
 
-/// Format of a single without [`GroupHead::next_flush_at`]. Its next owner stores format 2.
+/// Format of a single without [`GroupHead::next_flush_at`]. Format 2 has it. Both are only read.
 pub(super) const FORMAT_1: u8 = 1;
 
-/// Format of a single with [`GroupHead::next_flush_at`].
-const FORMAT_2: u8 = 2;
-
-/// Like format 2, for a single that is merged. Version 0.5 refuses it.
+/// Like format 2, for a single that a merge has taken over. Its former owners refuse it.
 const FORMAT_MERGED: u8 = 3;
 
 /// Format of a whole group: like format 2, followed by the summaries of the shards.
@@ -81,8 +78,6 @@ pub(in crate::cql) struct GroupHead {
     /// was started in an earlier epoch, even if that flush was not committed. No row of a flushed
     /// record has a higher one. `None` in format 1.
     pub(in crate::cql) next_flush_at: Option<i64>,
-    /// Whether this is a single that only its whole group may still open.
-    pub(in crate::cql) is_merged: bool,
     /// One summary for each shard. That of a single is not stored, but follows from its head.
     pub(in crate::cql) shards: Vec<ShardSummary>,
 }
@@ -93,14 +88,18 @@ impl GroupHead {
         self.shards.is_empty()
     }
 
+    /// Whether the log has not begun yet. The first owner or the end of a merge begins it.
+    pub(in crate::cql) fn is_unused(&self) -> bool {
+        (self.flushed_to, self.log_ceiling) == (0, Tick(0))
+    }
+
     /// Whether all records of the log are flushed. No record is above `log_ceiling`, so this is
     /// true if `flushed_to` is above that ceiling.
     ///
     /// The result may be outdated: an owner can store a higher ceiling and then write more records.
     /// But then the stored head has changed, and a compare-and-set that expects this head fails.
-    pub(in crate::cql) fn is_all_flushed(&self, group: ShardGroup) -> bool {
-        self.flushed_to > self.log_ceiling.id(group.first())
-            || (self.flushed_to, self.log_ceiling) == (0, Tick(0))
+    pub(in crate::cql) fn is_all_flushed(&self, group: StoredGroup) -> bool {
+        self.flushed_to > self.log_ceiling.id(group.first()) || self.is_unused()
     }
 
     /// Returns a timestamp that no row of a flushed record is above.
@@ -135,12 +134,10 @@ impl GroupHead {
         self.next_flush_at = Some(now.as_micros().max(flush.at + 1));
     }
 
-    pub(super) fn encode(&self, group: ShardGroup) -> Result<Vec<u8>> {
-        let mut out = vec![match self.next_flush_at {
-            None => FORMAT_1,
-            Some(_) if !group.is_single() => FORMAT_GROUP,
-            Some(_) if self.is_merged => FORMAT_MERGED,
-            Some(_) => FORMAT_2,
+    pub(super) fn encode(&self, group: StoredGroup) -> Result<Vec<u8>> {
+        let mut out = vec![match group {
+            StoredGroup::Whole(_) => FORMAT_GROUP,
+            StoredGroup::Single(_) => FORMAT_MERGED,
         }];
         let last_flush = &self.last_flush;
         let numbers = [
@@ -153,14 +150,13 @@ impl GroupHead {
             u64::from(last_flush.parts),
             u64::from(last_flush.is_applied),
             self.owner,
+            last_flush.at as u64,
+            // Acquiring a head sets it.
+            self.next_flush_at.unwrap_or_default() as u64,
         ];
         numbers
             .into_iter()
             .for_each(|number| varint::put(&mut out, number));
-        if let Some(next) = self.next_flush_at {
-            varint::put(&mut out, last_flush.at as u64);
-            varint::put(&mut out, next as u64);
-        }
         let seals = rmp_serde::to_vec_named(&self.seals)
             .map_err(|error| StoreError::corrupt("seals", error))?;
         varint::put_bytes(&mut out, &seals);
@@ -173,7 +169,7 @@ impl GroupHead {
         Ok(out)
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
+    pub(in crate::cql) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut reader = Reader::new("head of a shard", bytes);
         let format = reader.byte()?;
         if !matches!(format, FORMAT_1..=FORMAT_GROUP) {
@@ -220,7 +216,6 @@ impl GroupHead {
             seals: seals.map_err(|error| reader.fault(error.to_string()))?,
             owner,
             next_flush_at,
-            is_merged: format == FORMAT_MERGED,
             shards,
         })
     }

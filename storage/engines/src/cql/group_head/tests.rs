@@ -6,8 +6,9 @@ use zajil_model::id::{MessageId, Shard, Tick};
 
 use super::format::{FORMAT_1, epoch_timestamp};
 use super::*;
+use crate::codec::varint;
 
-const SINGLE: ShardGroup = ShardGroup::single(Shard::of(1));
+const SINGLE: StoredGroup = StoredGroup::Single(Shard::of(1));
 
 #[test]
 fn log_is_flushed_only_if_flushes_passed_the_log_ceiling() {
@@ -37,7 +38,7 @@ fn flushed(seq: u64, epoch: u64) -> GroupHead {
 }
 
 #[test]
-fn head_survives_a_round_trip() {
+fn heads_of_all_formats_are_read() {
     let mut head = GroupHead {
         ids: Tick(7),
         log_ceiling: Tick(8),
@@ -58,13 +59,21 @@ fn head_survives_a_round_trip() {
     newer.last_flush.at = 1_700_000_000_000_000;
     newer.next_flush_at = Some(1_700_000_000_000_001);
 
-    let (mut merged, mut whole) = (newer.clone(), newer.clone());
-    merged.is_merged = true;
+    let mut whole = newer.clone();
     whole.shards.resize(16, ShardSummary::default());
 
-    let groups = [SINGLE, SINGLE, SINGLE, ShardGroup::of(SINGLE.first())];
-    for (format, (head, group)) in (1..).zip([head, newer, merged, whole].into_iter().zip(groups)) {
-        let bytes = head.encode(group).unwrap();
+    let mut first = vec![FORMAT_1];
+    for number in [7, 8, 6 << 10, 5, 3, 2, 4, 1, u64::MAX] {
+        varint::put(&mut first, number);
+    }
+    varint::put_bytes(&mut first, &rmp_serde::to_vec_named(&head.seals).unwrap());
+    let merged = newer.encode(SINGLE).unwrap();
+    let second = [&[2], &merged[1..]].concat();
+    let of_group = whole.encode(SINGLE.whole().into()).unwrap();
+
+    let stored = [first, second, merged, of_group];
+    let heads = [head, newer.clone(), newer, whole];
+    for (format, (bytes, head)) in (1..).zip(stored.into_iter().zip(heads)) {
         assert_eq!((bytes[0], GroupHead::decode(&bytes)), (format, Ok(head)));
     }
 }
@@ -102,7 +111,6 @@ fn flush_after_format_1_follows_timestamps_that_ran_ahead() {
         head: flushed(7, 2_000),
         ..StoredHead::default()
     };
-    assert_eq!(stored.head.encode(SINGLE).unwrap()[0], FORMAT_1);
 
     assert_eq!(stored.next_flush_at(now), epoch_timestamp(Epoch(2_000), 9));
 }

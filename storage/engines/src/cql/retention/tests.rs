@@ -68,7 +68,8 @@ fn log_of_a_group_goes_long_before_its_chunks() {
                 keyspace.clock.later(pause);
                 retire(&store).await.unwrap();
             }
-            for (number, rows) in [stored_number(group), 16].into_iter().zip(expected) {
+            let numbers = [owner.context.group.stored_number(), 16];
+            for (number, rows) in numbers.into_iter().zip(expected) {
                 let found = log_table::records(&owner.context, number, first, 0);
                 assert_eq!(Box::pin(found).await.unwrap().len(), rows, "log {number}");
             }

@@ -1,8 +1,7 @@
 //! Tests of the shard planner with all nodes of a cluster, until no node has anything to do.
 
 use super::*;
-use crate::cluster::placement::merge::merged_row;
-use crate::id::SHARDS;
+use crate::cluster::shard_group::GROUPS;
 
 /// Lets every node plan over the same rows, and applies all steps immediately. Returns the number
 /// of seconds until no node had anything to do.
@@ -16,18 +15,13 @@ fn settle(cluster: &mut TestCluster, planner: &mut BTreeMap<u64, ShardPlanner>, 
             let plan = cluster.plan(*node, planner.entry(*node).or_default(), at(second));
             idle &= plan.is_settled;
             for (group, step) in plan.steps {
-                let row = cluster.rows.get(&group).copied().unwrap_or_default();
+                let row = cluster.rows[&group];
                 let lease = row.owner.and_then(|owner| cluster.nodes.get(&owner.node));
                 let after = match step {
                     ShardStep::Acquire => row.acquired(owner(*node), lease).unwrap(),
                     ShardStep::HandOver(to) => hand_over(*node, to, &row),
                     ShardStep::Release => hand_over(*node, None, &row),
                     ShardStep::Drop => row,
-                    ShardStep::Merge => {
-                        let singles =
-                            singles_of(group).map(|one| cluster.rows.remove(&one).unwrap());
-                        merged_row(owner(*node), &Vec::from_iter(singles))
-                    }
                 };
                 cluster.rows.insert(group, after);
             }
@@ -63,7 +57,7 @@ fn assert_balanced(cluster: &TestCluster) {
 #[test]
 fn cluster_becomes_balanced_after_joins_and_deaths() {
     for nodes in [1, 3, 10] {
-        let (mut cluster, mut planner) = (TestCluster::new(SHARDS, nodes), BTreeMap::new());
+        let (mut cluster, mut planner) = (TestCluster::new(GROUPS, nodes), BTreeMap::new());
 
         settle(&mut cluster, &mut planner, 0);
         assert_balanced(&cluster);
@@ -79,21 +73,5 @@ fn cluster_becomes_balanced_after_joins_and_deaths() {
         let died = settle(&mut cluster, &mut planner, 2_000);
         assert_balanced(&cluster);
         assert!(died <= 15, "{died} s for a death among {nodes}");
-    }
-}
-
-#[test]
-fn singles_become_balanced_groups_once_they_may_be_merged() {
-    for nodes in [1, 3] {
-        let (mut cluster, mut planner) = (TestCluster::new(SHARDS, nodes), BTreeMap::new());
-        settle(&mut cluster, &mut planner, 0);
-        assert_eq!(cluster.rows.len(), usize::from(SHARDS));
-
-        cluster.may_merge = true;
-        let took = settle(&mut cluster, &mut planner, 1_000);
-
-        assert!(cluster.rows.keys().copied().eq(ShardGroup::all()));
-        assert_balanced(&cluster);
-        assert!(took <= 25, "{took} s for {nodes} nodes");
     }
 }

@@ -1,38 +1,47 @@
-//! Singles become a whole group, wherever a crash interrupts that.
+//! Singles become a whole group, wherever a crash or a freeze interrupts that.
+
+use zajil_model::id::MessageId;
+use zajil_storage::earlier::Singles as _;
 
 use super::*;
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn merge_survives_a_crash_after_any_request() {
+fn merge_survives_a_freeze_after_any_request() {
     TestKeyspace::with(async |keyspace| {
         let (old, new) = (keyspace.store().await, keyspace.store().await);
-        let crashing = keyspace.store().await;
+        let frozen = keyspace.store().await;
         for (group, limit) in ShardGroup::all().zip((1..).step_by(3)) {
-            let shards = Vec::from_iter(group.shards().take(3));
-            let mut ids = Vec::new();
-            for shard in &shards {
-                open(&old, ShardGroup::single(*shard)).await;
-                ids.push(accept(&old, *shard, 0).await);
-            }
-            // One single is released, one has crashed after a flush, and one was never flushed.
-            old.close_shard(shards[0], Epoch(1)).await.unwrap();
-            let zombie = open(&old, ShardGroup::single(shards[1])).await;
-            zombie.flush().await.unwrap();
-            ids.push(accept(&old, shards[1], 1).await);
+            let (zombie, mut ids) = store_singles(&old, group).await;
+            let shard = zombie.context.group.first();
             let ceiling = zombie.raise_ids(Tick(1 << 40)).await.unwrap();
+            assert_eq!(new.unmerged_groups().await, Ok(vec![(group, Epoch(2))]));
 
-            let is_complete = merge_until(&crashing, group, limit).await;
-            assert!(has(&new, ids[3]).await, "in a view, after {limit} requests");
-            let opened = new.open_shard(shards[0], Some(Epoch(3))).await.unwrap();
+            let node = &frozen.shared.open_context;
+            let context = node.of(group.into(), Arc::default());
+            let mut first = Box::pin(earlier::merge(node, &context, Epoch(3)));
+            let is_complete = tokio::select! {
+                merged = &mut first => merged.map(|()| true).unwrap(),
+                () = after_requests(&frozen, limit) => false,
+            };
+            assert!(is_exported(&new, shard).await, "after {limit} requests");
+            // The last request of the frozen merge may have finished it.
+            let second = new.merge(group, Epoch(4)).await;
+            assert!(matches!(second, Ok(()) | Err(StoreError::Fenced { .. })));
+            assert_eq!(new.unmerged_groups().await, Ok(Vec::new()));
+            let opened = new.open_shard(shard, Some(Epoch(5))).await.unwrap();
+            ids.push(accept(&new, shard, 2).await);
+            open(&new, group).await.flush().await.unwrap();
 
             assert!(opened.last >= ceiling);
-            ids.push(accept(&new, shards[1], 2).await);
-            open(&new, group).await.flush().await.unwrap();
+            let before = stored_head(&new, group).await;
+            if !is_complete {
+                first.await.ok();
+            }
+            let late = frozen.merge(group, Epoch(9)).await;
+            assert!(matches!(late, Err(StoreError::Fenced { .. })));
             assert!(zombie.flush().await.is_err());
-            let single = ShardGroup::single(shards[0]);
-            let again = Arc::clone(&old.shared).open_group(single, Some(Epoch(9)), None);
-            assert!(matches!(again.await, Err(StoreError::Fenced { .. })));
+            assert_eq!(stored_head(&new, group).await, before);
             assert_eq!(open(&old, group).await.loaded_shards().len(), 3);
             for id in ids {
                 assert!(has(&old, id).await, "{id} after {limit} requests");
@@ -45,17 +54,73 @@ fn merge_survives_a_crash_after_any_request() {
     });
 }
 
-/// Merges a group, but stops after about `limit` requests. Returns whether that was enough.
-async fn merge_until(store: &CqlStore, group: ShardGroup, limit: u64) -> bool {
-    let end = requests(store) + limit;
-    let crash = async {
-        while requests(store) < end {
-            tokio::task::yield_now().await;
-        }
-        store.drop_shard(group.first(), Epoch(2));
-    };
-    tokio::select! {
-        opened = store.open_shard(group.first(), Some(Epoch(2))) => opened.map(|_| true).unwrap(),
-        () = crash => false,
+#[test]
+#[ignore = "needs a CQL server: ./test cluster"]
+fn group_is_not_served_before_its_merge_ends() {
+    TestKeyspace::with(async |keyspace| {
+        let (store, group) = (keyspace.store().await, whole(0));
+        store_singles(&store, group).await;
+        let too_low = store.merge(group, Epoch(1)).await;
+        assert!(matches!(too_low, Err(StoreError::Fenced { .. })));
+
+        let opened = store.open_shard(group.first(), Some(Epoch(7))).await;
+
+        assert!(matches!(opened, Err(StoreError::Corrupt { .. })));
+        assert_eq!(store.unmerged_groups().await, Ok(vec![(group, Epoch(2))]));
+    });
+}
+
+/// Stores three singles with messages. One is released, one was never flushed, and one has crashed
+/// after a flush. Returns the last one.
+async fn store_singles(store: &CqlStore, group: ShardGroup) -> (Arc<OpenGroup>, Vec<MessageId>) {
+    let (shards, mut ids) = (Vec::from_iter(group.shards().take(3)), Vec::new());
+    for shard in &shards {
+        ids.push(log_message(&*open_single(store, *shard).await, 0).await);
     }
+    open_single(store, shards[0]).await.release().await.unwrap();
+    let crashed = open_single(store, shards[2]).await;
+    crashed.flush().await.unwrap();
+    ids.push(log_message(&crashed, 1).await);
+    (crashed, ids)
+}
+
+async fn open_single(store: &CqlStore, shard: Shard) -> Arc<OpenGroup> {
+    let node = &store.shared.open_context;
+    let context = node.of(StoredGroup::Single(shard), Arc::default());
+    let acquired = Box::pin(OpenGroup::acquire(node, context, None)).await;
+    Arc::new(acquired.unwrap().0)
+}
+
+/// Writes a message to the log of a single, which has all its records in its own partition.
+async fn log_message(single: &OpenGroup, number: u64) -> MessageId {
+    let (db, shard) = (&single.context.db, single.context.group.first());
+    let chunk = chunk_in(shard, number);
+    let encoded = codec::encode(vec![Entry::Accept(Arc::clone(&chunk))]).unwrap();
+    let lsns = single.log.allocate(encoded.len() as u64, db.clock.now());
+    let payloads = encoded.into_iter().map(|encoded| encoded.payload);
+    let rows = Vec::from_iter(lsns.unwrap().into_iter().zip(payloads));
+    let write = LogWrite {
+        epoch: single.epoch,
+        at: db.stamp(),
+        ttl: 3_600,
+        urgency: Urgency::Now,
+    };
+    let written = log_table::write(&single.context, shard.number() as i16, write, rows);
+    Box::pin(written).await.unwrap();
+    single.on_applied(0);
+    chunk.first
+}
+
+async fn after_requests(store: &CqlStore, count: u64) {
+    let end = requests(store) + count;
+    while requests(store) < end {
+        tokio::task::yield_now().await;
+    }
+}
+
+/// Whether an export finds both messages of the crashed single.
+async fn is_exported(store: &CqlStore, shard: Shard) -> bool {
+    let read = Box::pin(read_view::read_final(&store.shared, shard)).await;
+    let backlogs = read.unwrap().unwrap().0.backlogs();
+    backlogs.iter().map(|queue| queue.unsettled).sum::<u64>() == 2
 }

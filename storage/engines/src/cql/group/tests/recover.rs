@@ -90,7 +90,7 @@ async fn lose(keyspace: &TestKeyspace, (write, rows): (LogWrite, Vec<(u64, Vec<u
 async fn inflate(open: &OpenGroup, keyspace: &TestKeyspace) {
     let shard = open.shard(open.context.group.first()).await.unwrap();
     let noise = Vec::from_iter((0..64_000).map(|n| Shard::of(n).number() as u8));
-    let record = Record::Rows(vec![(row(open.context.group, "").key, Some(noise))]);
+    let record = Record::Rows(vec![(row(open.context.group.whole(), "").key, Some(noise))]);
     let (lsn, len) = (shard.projection.position().0, 0);
     let apply = move || {
         shard

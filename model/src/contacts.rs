@@ -55,7 +55,7 @@ pub struct Contact {
     /// they only keep a later row of the same import from taking a mark back.
     #[serde(default, skip_serializing_if = "Answers::is_empty")]
     pub imported_marks: Answers,
-    /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.
+    /// The first of its [groups](Self::groups).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_id: Option<i64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -167,7 +167,7 @@ pub struct TotalsFilter {
     pub breakdown: Option<Vec<Day>>,
     /// Makes the breakdown count the messages that were accepted on these days, each on its own
     /// [days](zajil_model::message::lifecycle::CountedDays), to which `from` and `to` then apply. It also
-    /// fills [`Totals::waiting`]. A node of 0.7 ignores this, and has no message with such days.
+    /// fills [`Totals::waiting`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dated_among: Option<Range<Day>>,
 }

@@ -92,8 +92,8 @@ impl CellWriter {
 }
 
 impl CellReader {
-    /// Hands out the cells of a message, once. `None` if they are not stored: it is a row of version
-    /// 0.3 or earlier, or the retention of its list has ended.
+    /// Hands out the cells of a message, once. `None` if they are not stored: the row is older than
+    /// their table, or the retention of its list has ended.
     #[boxed]
     pub async fn take(&mut self, message: &Message) -> Result<Option<Cells>, StoreError> {
         let Some(row) = message.list_position.map(|position| u64::from(position.0)) else {

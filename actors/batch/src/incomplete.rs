@@ -59,8 +59,7 @@ owner_request!(
         account: AccountId,
         id: BatchId,
         audience: Audience,
-        /// Removes the mark, and seals a retry. Except to undo a copy, only a node of 0.7 asks for
-        /// that, if it began the copy before its own upgrade was finished.
+        /// Removes the mark, and seals a retry.
         is_done: bool,
         /// Set if the copy is undone: the sources that the batch had before.
         #[serde(default)]

@@ -124,7 +124,7 @@ impl Part {
     }
 }
 
-/// `None` for a row of version 0.2.
+/// `None` for a row that was stored without its position.
 pub(super) fn row_of(record: &MessageRecord) -> Option<u32> {
     record.message().list_position.map(|position| position.0)
 }

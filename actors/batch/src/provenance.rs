@@ -11,7 +11,7 @@ use zajil_tasks::boxed;
 
 use super::{Batches, store};
 
-/// Retries have no row, nor have the batches of version 0.4 or earlier.
+/// Retries have no row, nor have batches that are older than this table.
 pub const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::new(
     Table::Batches,
     "provenance of a batch",

@@ -62,7 +62,7 @@ impl Receipt {
 
 impl Batches {
     /// Refuses rows that differ from those that the batch has at their positions, which begin at
-    /// `from`. Rows that version 0.5 or earlier has stored cannot be compared.
+    /// `from`. Rows that were stored without a receipt cannot be compared.
     pub(super) async fn check_repeated(
         &self,
         batch: BatchId,

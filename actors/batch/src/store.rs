@@ -89,7 +89,7 @@ pub const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable:
     Personal::Yes(Export::Includes, OnErasure::Hidden),
 );
 
-/// Number of a partition. The first has the key that version 0.3 uses for all rows.
+/// Number of a partition. The first has the key of a batch whose rows are not spread.
 #[derive(derive_more::Debug)]
 #[debug("Further")]
 pub struct Further(pub(super) u64);
@@ -131,7 +131,7 @@ pub(super) struct PartProgress {
 #[debug("PartProgressRow")]
 pub struct PartProgressRow {
     upto: u64,
-    /// `complete_from`. Version 0.1 did not store it.
+    /// `complete_from`, if it was stored.
     #[serde(default)]
     from: Option<u64>,
     rows: Vec<(u64, u64)>,

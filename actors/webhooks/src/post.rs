@@ -31,7 +31,7 @@ pub struct ResponseSummary {
     /// out for successes.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub text: Box<str>,
-    /// The code of the reason why there was no response. Zajil 0.4 has stored none.
+    /// The code of the reason why there was no response, if one was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<Box<ProblemCode>>,
     pub duration_ms: u32,

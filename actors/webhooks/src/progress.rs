@@ -52,7 +52,7 @@ pub struct EndpointProgress {
     pub(super) enabled_at: Timestamp,
     pub(super) deliveries: DeliveryProgress<EndpointEvent, FeedCursor>,
     /// Time up to which all events were posted at least once. `None` before the first start, and
-    /// if version 0.2 wrote the progress.
+    /// if the stored progress lacks it.
     #[serde(default)]
     pub(super) posted_until: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

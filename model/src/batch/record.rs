@@ -61,7 +61,7 @@ pub struct BatchRecord {
     #[serde(default, skip_serializing_if = "Inherited::is_empty")]
     pub inherited: Inherited,
     /// Whether its refused rows, and its entry in the list of unfinished batches, are spread over
-    /// partitions. False for batches of version 0.3 or earlier.
+    /// partitions. That holds for every new batch.
     #[serde(default)]
     pub is_spread: bool,
     /// Why the batch has paused by itself, until it is resumed.
@@ -72,7 +72,7 @@ pub struct BatchRecord {
     /// `None` until the batch finishes, and when nothing is left to retry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) auto_retry: Option<AutoRetry>,
-    /// The sources of all audiences that the batch has taken. Empty if version 0.4 has taken them.
+    /// The sources of all audiences that the batch has taken. Empty if they were not recorded.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub audience: Audience,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -27,7 +27,7 @@ pub const REFUSALS: ExpiringTable<MessageId, Vec<u8>> = ExpiringTable::new(
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastRefusal {
     pub failure: Failure,
-    /// `None` if the refusal has no row: its append has failed, or version 0.6 has recorded it.
+    /// `None` if the refusal has no row: for example, because its append has failed.
     pub at: Option<Timestamp>,
 }
 

@@ -2,7 +2,7 @@
 //! Meta's format, which relay them.
 //!
 //! The statuses of Zajil's own messages have [a table of their own](super::status_bodies). Only those
-//! from before the last node of 0.5 has left are here.
+//! that are older than that table are here.
 
 use std::collections::{BTreeMap, BTreeSet};
 

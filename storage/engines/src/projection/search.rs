@@ -5,7 +5,7 @@
 //! deletes them with their messages. Different terms can have the same hash, so every match is
 //! checked against its message.
 //!
-//! Versions before 0.3 neither write nor read the index. What they stored is added afterwards
+//! Messages that were stored without their entries are added afterwards
 //! ([`backfill`]), and searched message by message until then.
 
 use std::collections::BTreeMap;

@@ -23,7 +23,6 @@ crate::listed_enum! {
         Yes => "yes",
         /// An empty cell. It is stored as the next one, and only by a new contact.
         Unanswered => "no answer",
-        /// Version 0.7 cannot read this, and stores an empty cell as unclear.
         NeverAsked => "never asked",
         /// A text that may mean no.
         Unclear => "unclear",
@@ -49,7 +48,7 @@ pub struct Answer {
     pub reply: Reply,
     /// The last imports that gave this answer, the oldest first. Imports can overlap.
     pub(super) imports: Vec<ImportTag>,
-    /// Empty if no column is recorded, as in the answers of version 0.7 and of an export.
+    /// Empty if no column is recorded, as in older answers and in those of an export.
     pub(super) origins: Origins,
 }
 

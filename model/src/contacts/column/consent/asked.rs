@@ -17,7 +17,6 @@ pub enum Meaning {
     NotConsent,
     /// The values that mean yes.
     Consent(Vec<String>),
-    /// Version 0.7 cannot read this, so it is stored only after the upgrade.
     NoMeans(NoMeaning),
 }
 

@@ -19,9 +19,21 @@ while [ $# -gt 1 ]; do
   shift
 done
 """
-PAGE = """# Zajil 1.2
+CHANGELOG = """# Changelog
 
-[a](../UPGRADE.md#cluster) [b](../../README.md) [c](1.1.md) [d](#new) [e](https://semver.org/)
+## 1.2.30 (unreleased)
+
+Later.
+
+## 1.2.3 (unreleased)
+
+### Upgrade steps
+
+[a](docs/CLUSTER.md#terms) [b](#changes) [c](https://semver.org/)
+
+## 1.2.2 (2027-01-01)
+
+Earlier.
 """
 
 
@@ -39,7 +51,7 @@ class Release(unittest.TestCase):
         self.write("clients/python/src/zajil/__init__.py", '__version__ = "1.2.3"\n')
         self.write("clients/typescript/package.json", '"version": "1.2.3",\n')
         self.write("deploy/helm/Chart.yaml", "version: 1.2.3\nappVersion: 1.2.3\n")
-        self.write("docs/releases/1.2.md", PAGE)
+        self.write("CHANGELOG.md", CHANGELOG)
         self.errors_of(
             """mkdir zajil built && echo "  repository: $IMAGE" >zajil/values.yaml
             echo v1.2.30 >published
@@ -96,27 +108,29 @@ class Release(unittest.TestCase):
         self.write("Cargo.toml", 'version = "1.2.3-rc.1"\n')
         self.assertIn("without a suffix", self.errors_of("release out"))
 
-    def test_page_of_the_release_becomes_its_notes(self) -> None:
+    def test_section_of_the_changelog_becomes_the_notes(self) -> None:
         self.assertEqual(self.errors_of("publish built"), "")
         base = "https://github.invalid/test/blob/v1.2.3"
         self.assertEqual(
-            (self.folder / "notes").read_text().splitlines()[0],
-            f"[a]({base}/docs/UPGRADE.md#cluster) [b]({base}/README.md) "
-            f"[c]({base}/docs/releases/1.1.md) [d]({base}/docs/releases/1.2.md#new) "
-            "[e](https://semver.org/)",
+            list(filter(None, (self.folder / "notes").read_text().splitlines())),
+            [
+                "### Upgrade steps",
+                f"[a]({base}/docs/CLUSTER.md#terms) [b]({base}/CHANGELOG.md#changes) "
+                "[c](https://semver.org/)",
+                f"[Install]({base}/docs/INSTALL.md), [all releases]({base}/CHANGELOG.md)",
+            ],
         )
 
-    def test_nothing_is_built_or_published_without_the_page(self) -> None:
-        (self.folder / "docs/releases/1.2.md").unlink()
-        self.assertIn("docs/releases/1.2.md is missing", self.errors_of("release out"))
-        self.assertIn("docs/releases/1.2.md", self.errors_of("publish built"))
+    def test_nothing_is_built_or_published_without_the_section(self) -> None:
+        self.write("CHANGELOG.md", "## 1.2.2 (2027-01-01)\n\nEarlier.\n")
+        self.assertIn("needs the heading `## 1.2.3 ", self.errors_of("release out"))
+        self.assertIn("has no section on 1.2.3", self.errors_of("publish built"))
         self.assertEqual(self.calls(), ["release list"])
 
     def test_tagged_version_needs_a_date(self) -> None:
-        self.write("CHANGELOG.md", "- [1.2.3](docs/releases/1.2.md) (unreleased)\n")
         self.assertIn("(YYYY-MM-DD)", self.errors_of("release built"))
         # With a date, the script gets as far as the next check.
-        self.write("CHANGELOG.md", "- [1.2.3](docs/releases/1.2.md) (2027-01-15): a summary\n")
+        self.write("CHANGELOG.md", "## 1.2.3 (2027-01-15)\n")
         self.assertRegex(self.errors_of("release built"), "installs the tools|is not empty")
 
 

@@ -36,18 +36,14 @@ volume:
 # Time limit for a node to finish its messages and hand over its shards. The grace period of the
 # pod follows from it.
 drainSeconds: 60
-# Time limit for a node to start. After a crash, a single node replays its log. With
-# `callbacksWithoutDatabase`, a pod counts as started only when it has loaded all opt-outs.
+# Time limit for a single node to open its store, which includes replaying its log after a crash.
+# Converting old data does not count. A node of a cluster may take any time to start.
 startSeconds: 600
-# Pods that have lost the database stay in the service, so that STOP replies still reach them. Such
-# a pod also keeps receiving API requests, and may respond to them with 503. Needs Zajil 0.5 or
-# later, and has no effect if `image.tag` is an older version.
-callbacksWithoutDatabase: true
 # Fields that replace those of the chart's probes, such as `livenessProbe: {failureThreshold: 12}`.
 startupProbe: {}
 livenessProbe: {}
 readinessProbe: {}
-# Runs the pods without a node, for `zajil restore`, `export` and `import`.
+# Runs the pods without a node, for `zajil restore`, `export` and `import`, or to stop a cluster.
 maintenance: false
 # Address of the API and of the operations port in the pod. For IPv6: "[::]".
 listenAddress: 0.0.0.0

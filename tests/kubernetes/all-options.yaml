@@ -12,7 +12,6 @@ secretSettings:
 mountedSecrets: [scylla-ca]
 volume: { size: 2Gi, storageClassName: fast }
 drainSeconds: 600
-callbacksWithoutDatabase: true
 startupProbe: { periodSeconds: 5 }
 livenessProbe: { tcpSocket: { port: api } }
 readinessProbe: { failureThreshold: 1 }

@@ -16,8 +16,8 @@ Object = dict[str, Any]
 
 CLUSTER: Object = {"replicas": 3, "database": {"contactPoints": ["db-1:9042", "db-2:9042"]}}
 ALL_OPTIONS: Object = yaml.safe_load(Path(__file__).with_name("all-options.yaml").read_text())
-# The commit of version 0.7.
-RELEASED = "99e59e8"
+# The commit of the last release, 0.8.
+RELEASED = "d475d8f22"
 
 
 class Failed(Exception):
@@ -44,12 +44,12 @@ def render(values: Object, chart: Path = CHART) -> dict[str, Object]:
     return {f"{one['kind']}/{one['metadata']['name']}": one for one in objects}
 
 
-def unpack_release(folder: Path) -> tuple[Path, Object]:
-    """Returns the chart of the released version, and the values that turn on all its options."""
-    archive, options = folder / "release.tar", "tests/kubernetes/all-options.yaml"
-    run("git", "-C", ROOT, "archive", "--output", archive, RELEASED, "deploy", options)
+def unpack_release(folder: Path) -> Path:
+    """Returns the chart of the last release."""
+    archive = folder / "release.tar"
+    run("git", "-C", ROOT, "archive", "--output", archive, RELEASED, "deploy")
     run("tar", "--extract", "--file", archive, "--directory", folder)
-    return folder / "deploy/helm", yaml.safe_load((folder / options).read_text())
+    return folder / "deploy/helm"
 
 
 def until(what: str, seconds: float, is_so: Callable[[], object]) -> None:

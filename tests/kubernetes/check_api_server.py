@@ -135,21 +135,26 @@ class Installation(unittest.TestCase):
         self.assertIn("REVISION: 2", self.server.install("cluster", BUILT_IN_OPTIONS))
 
     def test_released_chart_is_upgraded_with_reused_values(self) -> None:
-        chart, _ = unpack_release(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        chart = unpack_release(Path(self.enterContext(tempfile.TemporaryDirectory())))
         self.server.install("released", CLUSTER, chart)
         self.assertIn("REVISION: 2", self.server.upgrade("released", {}, CHART, "--reuse-values"))
 
     def test_notes_recommend_only_options_that_are_off(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com"}
-        off = {"ingress": ingress, "callbacksWithoutDatabase": False}
-        without = self.server.install("notes", CLUSTER | off)
-        options = {"ingress": ingress | {"callbacksOnly": True}, "callbacksWithoutDatabase": True}
+        without = self.server.install("notes", CLUSTER | {"ingress": ingress})
+        options = {"ingress": ingress | {"callbacksOnly": True}}
         notes = self.server.install("notes", CLUSTER | options)
 
-        for advice in ("ingress.callbacksOnly=true", "callbacksWithoutDatabase=true"):
-            self.assertIn(advice, without)
-            self.assertNotIn(advice, notes)
+        self.assertIn("ingress.callbacksOnly=true", without)
+        self.assertNotIn("ingress.callbacksOnly=true", notes)
         self.assertIn("http://127.0.0.1:8080/console", notes)
+
+    def test_notes_of_an_upgrade_name_the_older_pods(self) -> None:
+        self.assertNotIn("delete pod", self.server.install("stop", CLUSTER))
+        notes = self.server.install("stop", CLUSTER)
+
+        self.assertIn("logs zajil-3\n", notes)
+        self.assertIn("delete pod zajil-1 zajil-2\n", notes)
 
     def test_upgrade_cannot_change_the_store(self) -> None:
         self.server.install("single", {})
@@ -183,10 +188,9 @@ class Installation(unittest.TestCase):
             self.assertTrue(container["securityContext"]["readOnlyRootFilesystem"])
 
 
-class ScaleDown(unittest.TestCase):
+class ThreePods(unittest.TestCase):
     """Each test starts with three ready pods of a real controller, and acts as their kubelet."""
 
-    RESTART: Object = {"podAnnotations": {"restart": "now"}}
     server: ApiServer
 
     @classmethod
@@ -195,7 +199,7 @@ class ScaleDown(unittest.TestCase):
         cls.addClassCleanup(cls.server.start_controller().kill)
 
     def setUp(self) -> None:
-        self.namespace = f"scale-{secrets.token_hex(4)}"
+        self.namespace = f"pods-{secrets.token_hex(4)}"
         self.pods_path = f"/api/v1/namespaces/{self.namespace}/pods"
         self.set_path = f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/zajil"
         self.upgrade(3)
@@ -205,6 +209,40 @@ class ScaleDown(unittest.TestCase):
             self.patch(f"zajil-{number}", {"metadata": {"finalizers": ["example.com/drain"]}})
             self.set_ready(number, True)
         self.await_status(readyReplicas=3)
+
+    def upgrade(self, replicas: int, changes: Object | None = None) -> str:
+        values = CLUSTER | {"replicas": replicas} | (changes or {})
+        return self.server.install(self.namespace, values)
+
+    def patch(self, pod: str, document: Object) -> None:
+        self.server.call(f"{self.pods_path}/{pod}", document, "PATCH")
+
+    def set_ready(self, number: int, is_ready: bool) -> None:
+        ready = {"type": "Ready", "status": str(is_ready)}
+        # Long enough ago for `minReadySeconds`.
+        ready["lastTransitionTime"] = "2020-01-01T00:00:00Z"
+        status = {"phase": "Running", "conditions": [ready]}
+        self.patch(f"zajil-{number}/status", {"status": status})
+
+    def await_status(self, **wanted: int) -> None:
+        def is_reached() -> bool:
+            status = json.loads(self.server.call(self.set_path))["status"]
+            return all(status.get(field, 0) == count for field, count in wanted.items())
+
+        until(f"the StatefulSet has {wanted}", 60, is_reached)
+
+    def await_ending(self, *numbers: int) -> None:
+        def ending() -> list[str]:
+            pods = json.loads(self.server.call(self.pods_path))["items"]
+            metadata = [pod["metadata"] for pod in pods]
+            return [one["name"] for one in metadata if "deletionTimestamp" in one]
+
+        wanted = [f"zajil-{number}" for number in numbers]
+        until(f"exactly {wanted} end", 30, lambda: ending() == wanted)
+
+
+class ScaleDown(ThreePods):
+    RESTART: Object = {"podAnnotations": {"restart": "now"}}
 
     def test_kubernetes_alone_ends_all_pods(self) -> None:
         template = {"metadata": {"annotations": self.RESTART["podAnnotations"]}}
@@ -255,35 +293,44 @@ class ScaleDown(unittest.TestCase):
         self.assertIn("REVISION: 2", self.upgrade(1, {"maintenance": True}))
         self.assertIn("REVISION: 3", self.upgrade(0))
 
-    def upgrade(self, replicas: int, changes: Object | None = None) -> str:
-        values = CLUSTER | {"replicas": replicas} | (changes or {})
-        return self.server.install(self.namespace, values)
 
-    def patch(self, pod: str, document: Object) -> None:
-        self.server.call(f"{self.pods_path}/{pod}", document, "PATCH")
+class StalledUpgrade(ThreePods):
+    """The first pod of the new version waits for the older nodes, so it does not become ready."""
 
-    def set_ready(self, number: int, is_ready: bool) -> None:
-        ready = {"type": "Ready", "status": str(is_ready)}
-        # Long enough ago for `minReadySeconds`.
-        ready["lastTransitionTime"] = "2020-01-01T00:00:00Z"
-        status = {"phase": "Running", "conditions": [ready]}
-        self.patch(f"zajil-{number}/status", {"status": status})
+    NEW: Object = {"image": {"tag": "new"}}
 
-    def await_status(self, **wanted: int) -> None:
-        def is_reached() -> bool:
-            status = json.loads(self.server.call(self.set_path))["status"]
-            return all(status.get(field, 0) == count for field, count in wanted.items())
+    def setUp(self) -> None:
+        super().setUp()
+        self.upgrade(3, self.NEW)
+        self.finish_drain(3)
+        self.await_status(replicas=3, updatedReplicas=1, readyReplicas=2)
+        self.set_ready(3, False)
 
-        until(f"the StatefulSet has {wanted}", 60, is_reached)
+    def test_older_pods_stay_until_they_are_deleted(self) -> None:
+        self.await_ending()
+        for name in ("zajil-1", "zajil-2"):
+            self.server.call(f"{self.pods_path}/{name}", {"kind": "DeleteOptions"}, "DELETE")
+        self.finish_drain(1, 2)
+        self.await_status(replicas=3, updatedReplicas=3)
 
-    def await_ending(self, *numbers: int) -> None:
-        def ending() -> list[str]:
-            pods = json.loads(self.server.call(self.pods_path))["items"]
-            metadata = [pod["metadata"] for pod in pods]
-            return [one["name"] for one in metadata if "deletionTimestamp" in one]
+    def test_maintenance_replaces_the_waiting_pod_and_goes_on(self) -> None:
+        self.upgrade(3, self.NEW | {"maintenance": True})
+        for number in (3, 2, 1):
+            if number < 3:
+                self.finish_drain(number)
+            until(f"zajil-{number} runs no node", 30, lambda: self.runs_no_node(number))
+            self.set_ready(number, True)
+        self.await_status(updatedReplicas=3, readyReplicas=3)
 
-        wanted = [f"zajil-{number}" for number in numbers]
-        until(f"exactly {wanted} end", 30, lambda: ending() == wanted)
+    def finish_drain(self, *numbers: int) -> None:
+        self.await_ending(*numbers)
+        for number in numbers:
+            self.patch(f"zajil-{number}", {"metadata": {"finalizers": None}})
+
+    def runs_no_node(self, number: int) -> bool:
+        pods = json.loads(self.server.call(self.pods_path))["items"]
+        commands = {it["metadata"]["name"]: it["spec"]["containers"][0]["command"] for it in pods}
+        return commands.get(f"zajil-{number}") == ["sleep", "infinity"]
 
 
 if __name__ == "__main__":

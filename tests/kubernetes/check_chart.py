@@ -2,25 +2,13 @@
 
 import json
 import re
-import shutil
 import tempfile
 import tomllib
 import unittest
 from pathlib import Path
 
 import yaml
-from chart import (
-    ALL_OPTIONS,
-    CHART,
-    CLUSTER,
-    ROOT,
-    Failed,
-    Object,
-    helm,
-    render,
-    run,
-    unpack_release,
-)
+from chart import ALL_OPTIONS, CHART, CLUSTER, ROOT, Failed, Object, helm, render, run
 
 HOSTS, ZONES = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 
@@ -68,14 +56,6 @@ class Chart(unittest.TestCase):
         rules = objects["NetworkPolicy/zajil"]["spec"]["ingress"]
         self.assertEqual([one["ports"] for one in rules if not one.get("from")], [[{"port": 8080}]])
 
-    def test_released_values_render_the_released_objects(self) -> None:
-        chart, options = unpack_release(Path(self.enterContext(tempfile.TemporaryDirectory())))
-        # The version, the alerts and the dashboards belong to the program, and change with it.
-        shutil.copy(CHART / "Chart.yaml", chart)
-        options |= {"prometheusRule": {}, "dashboards": {}}
-        for values in ({}, CLUSTER, CLUSTER | {"maintenance": True}, options):
-            self.assertEqual(render(values), render(values, chart))
-
     def test_ingress_can_publish_only_the_callbacks(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com", "callbacksOnly": True}
         objects = render({"ingress": ingress})
@@ -91,13 +71,12 @@ class Chart(unittest.TestCase):
             kinds = ("startup", "readiness", "liveness")
             return [container[f"{kind}Probe"]["httpGet"]["path"] for kind in kinds]
 
-        for tag in ("", "0.5.0", "0.10.0", "main"):
-            values = CLUSTER | {"image": {"tag": tag}}
-            self.assertEqual(paths(values), ["/readyz", "/callbackz", "/livez"])
-        self.assertEqual(paths({}), ["/livez"] * 3)
-        without: list[Object] = [{"callbacksWithoutDatabase": False}, {"image": {"tag": "0.4.0"}}]
-        for values in without:
-            self.assertEqual(paths(CLUSTER | values), ["/livez", "/readyz", "/livez"])
+        self.assertEqual(paths(CLUSTER), ["/readyz", "/callbackz", "/livez"])
+        self.assertEqual(paths({}), ["/livez", "/callbackz", "/livez"])
+
+    def test_node_of_a_cluster_may_take_any_time_to_start(self) -> None:
+        (container,) = pod_of(CLUSTER | {"startSeconds": 30})["containers"]
+        self.assertEqual(container["startupProbe"]["failureThreshold"], 2**31 - 1)
 
     def test_values_replace_single_fields_of_probes(self) -> None:
         check = {"exec": {"command": ["zajil", "ready"]}}
@@ -164,6 +143,7 @@ class Chart(unittest.TestCase):
             "set database.contactPoints": {"replicas": 2},
             "replicaCount": {"replicaCount": 3},
             "contactPoints": {"database": {"contactPoints": ["db"]}},
+            "callbacksWithoutDatabase.* must be true": {"callbacksWithoutDatabase": False},
             "needs ingress.host": {"ingress": {"enabled": True}},
             "topologyKey": {"topologySpreadConstraints": [{"maxSkew": 1}]},
             "sets operations.listen": {"settings": {"operations": {"listen": "0.0.0.0:8080"}}},

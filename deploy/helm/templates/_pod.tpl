@@ -75,21 +75,21 @@ spec:
 {{- end }}
 
 {{- define "zajil.probes" -}}
+{{- $period := (.Values.startupProbe).periodSeconds | default 2 }}
+{{- /* A single node answers /livez while it converts old data, so the limit does not cut that short. */}}
 {{- $startPath := "/livez" }}
-{{- $readyPath := "/readyz" }}
-{{- if not .Values.database.contactPoints }}
-  {{- /* No other node could take the STOPs and pauses that one with a full disk still stores. */}}
-  {{- $readyPath = "/livez" }}
-{{- else if and .Values.callbacksWithoutDatabase (not (regexMatch `^v?0\.[1-4]\b` (.Values.image.tag | default ""))) }}
+{{- $startAttempts := div .Values.startSeconds $period }}
+{{- if .Values.database.contactPoints }}
   {{- /* A pod is not ready before its startup probe has passed, so a rollout waits for /readyz. */}}
   {{- $startPath = "/readyz" }}
-  {{- $readyPath = "/callbackz" }}
+  {{- /* A node may wait for older nodes for any time. This is the most that Kubernetes accepts. */}}
+  {{- $startAttempts = 2147483647 }}
 {{- end }}
-{{- $period := (.Values.startupProbe).periodSeconds | default 2 }}
+{{- /* A pod that has lost the database or has a full disk stays ready, so that STOPs reach it. */}}
 {{- $probes := dict
-  "startupProbe" (dict "httpGet" (dict "path" $startPath) "periodSeconds" $period "failureThreshold" (div .Values.startSeconds $period))
+  "startupProbe" (dict "httpGet" (dict "path" $startPath) "periodSeconds" $period "failureThreshold" $startAttempts)
   "livenessProbe" (dict "httpGet" (dict "path" "/livez") "timeoutSeconds" 5 "failureThreshold" 6)
-  "readinessProbe" (dict "httpGet" (dict "path" $readyPath) "periodSeconds" 3 "timeoutSeconds" 3)
+  "readinessProbe" (dict "httpGet" (dict "path" "/callbackz") "periodSeconds" 3 "timeoutSeconds" 3)
 }}
 {{- range $name, $probe := $probes }}
   {{- $_ := set $probe.httpGet "port" "operations" }}

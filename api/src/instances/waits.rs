@@ -8,7 +8,7 @@ use zajil_contract::time::optional_time;
 use zajil_contract::words::WaitCause;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::hold::{HeldContent, Hold, Holds};
-use zajil_model::instance::wait::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
+use zajil_model::instance::wait::{WaitDetail, WaitReason, WaitStatus};
 use zajil_model::instance::{CloseReason, Instance, PauseCause, SessionState};
 use zajil_model::message::advice::Advice;
 use zajil_model::message::refusal::{ChannelError, Failure};
@@ -25,20 +25,9 @@ pub(crate) fn show_wait(
     advice: impl Fn(Failure) -> Advice,
 ) -> Wait {
     let pause = pause.filter(|_| wait.reason == WaitReason::Paused);
-    let (message, remedy) = match (pause, wait.newer_detail) {
-        (Some(pause), _) => (sentence_of_pause(pause), Some(remedy_of_pause(pause))),
-        (None, Some(NewerDetail::Clock)) => (problem::waits_for_clock(), None),
-        (None, Some(NewerDetail::AudienceCheck)) => (problem::waits_for_audience(), None),
-        (None, Some(NewerDetail::Database)) => (
-            problem::waits_for_database(),
-            (!wait.is_routine()).then(problem::see_status),
-        ),
-        (None, Some(NewerDetail::Node)) => (problem::waits_for_node(), Some(problem::see_status())),
-        (None, Some(NewerDetail::Retry)) => (problem::waits_for_retry(), None),
-        (None, Some(NewerDetail::Repeats)) => {
-            (problem::waits_for_repeats(), Some(problem::skip_wait()))
-        }
-        (None, None) => (sentence(wait), remedy(wait, advice)),
+    let (message, remedy) = match pause {
+        Some(pause) => (sentence_of_pause(pause), Some(remedy_of_pause(pause))),
+        None => (sentence(wait), remedy(wait, advice)),
     };
     Wait {
         reason: wait.reason.into(),
@@ -51,7 +40,11 @@ pub(crate) fn show_wait(
             .map(|hold| HoldShown::from(hold).explained(error)),
         stalled: matches!(
             wait.detail,
-            Some(WaitDetail::Stalled | WaitDetail::DiskFull)
+            Some(
+                WaitDetail::Stalled
+                    | WaitDetail::DiskFull
+                    | WaitDetail::Database { is_stalled: true }
+            )
         ),
     }
 }
@@ -119,18 +112,6 @@ async fn block_of(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Optio
 }
 
 pub(super) fn cause(wait: &WaitStatus) -> WaitCause {
-    match wait.newer_detail {
-        Some(NewerDetail::Clock) => WaitCause::ClockJump,
-        Some(NewerDetail::AudienceCheck) => WaitCause::AudienceCheck,
-        Some(NewerDetail::Database) => WaitCause::Database,
-        Some(NewerDetail::Node) => WaitCause::Node,
-        Some(NewerDetail::Retry) => WaitCause::Retry,
-        Some(NewerDetail::Repeats) => WaitCause::CallbackRepeats,
-        None => cause_of_detail(wait),
-    }
-}
-
-fn cause_of_detail(wait: &WaitStatus) -> WaitCause {
     match &wait.detail {
         None => wait.reason.label().into(),
         Some(WaitDetail::Slowed) => WaitCause::Slowed,
@@ -144,6 +125,12 @@ fn cause_of_detail(wait: &WaitStatus) -> WaitCause {
         Some(WaitDetail::CapUnread) => WaitCause::CapUnread,
         Some(WaitDetail::CallbacksStopped) => WaitCause::CallbacksStopped,
         Some(WaitDetail::DiskFull) => WaitCause::DiskFull,
+        Some(WaitDetail::Repeats) => WaitCause::CallbackRepeats,
+        Some(WaitDetail::AudienceCheck) => WaitCause::AudienceCheck,
+        Some(WaitDetail::Database { .. }) => WaitCause::Database,
+        Some(WaitDetail::Node) => WaitCause::Node,
+        Some(WaitDetail::Retry) => WaitCause::Retry,
+        Some(WaitDetail::Clock) => WaitCause::ClockJump,
     }
 }
 
@@ -165,6 +152,12 @@ fn sentence(wait: &WaitStatus) -> Problem {
         (Some(WaitDetail::CapUnread), _) => problem::cap_unread(),
         (Some(WaitDetail::DiskFull), _) => problem::waits_for_disk(),
         (Some(WaitDetail::CallbacksStopped), _) => problem::marketing_waits(),
+        (Some(WaitDetail::Repeats), _) => problem::waits_for_repeats(),
+        (Some(WaitDetail::AudienceCheck), _) => problem::waits_for_audience(),
+        (Some(WaitDetail::Database { .. }), _) => problem::waits_for_database(),
+        (Some(WaitDetail::Node), _) => problem::waits_for_node(),
+        (Some(WaitDetail::Retry), _) => problem::waits_for_retry(),
+        (Some(WaitDetail::Clock), _) => problem::waits_for_clock(),
         (None, WaitReason::Pace) => problem::at_own_pace(),
         (None, WaitReason::Order) => problem::waits_in_order(),
         (None, WaitReason::Offline) => problem::offline(),
@@ -179,7 +172,9 @@ fn remedy(wait: &WaitStatus, advice: impl Fn(Failure) -> Advice) -> Option<Probl
     match (&wait.detail, wait.reason) {
         (Some(WaitDetail::Hold(hold)), _) => remedy_of_hold(hold, advice),
         (Some(WaitDetail::Stalled), _) => Some(problem::read_log()),
-        (Some(WaitDetail::CapUnread), _) => Some(problem::see_status()),
+        (Some(WaitDetail::CapUnread | WaitDetail::Node), _) => Some(problem::see_status()),
+        (Some(WaitDetail::Database { .. }), _) => (!wait.is_routine()).then(problem::see_status),
+        (Some(WaitDetail::Repeats), _) => Some(problem::skip_wait()),
         (Some(WaitDetail::DiskFull), _) => Some(problem::free_disk()),
         (Some(WaitDetail::CallbacksStopped), _) => Some(problem::repair_callbacks()),
         (None, WaitReason::Offline) => Some(problem::see_instance()),

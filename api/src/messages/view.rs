@@ -162,8 +162,7 @@ pub(crate) fn show_message_detail(
         None => Advice::of(failure.reason),
     };
     let pause = instance.and_then(|instance| instance.link.pause_cause);
-    let is_exact = |wait: &WaitStatus| wait.detail.is_some() || wait.newer_detail.is_some();
-    let has_detail = pause.is_some() || waiting.is_some_and(is_exact);
+    let has_detail = pause.is_some() || waiting.is_some_and(|wait| wait.detail.is_some());
     let name = instance.map_or(INSTANCE_PLACEHOLDER, |instance| instance.name.as_str());
     let shown = waiting.map(|wait| waits::show_wait(wait, name, pause, None, advice));
     let (sentence, remedy) = shown

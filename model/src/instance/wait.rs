@@ -46,28 +46,7 @@ pub struct WaitStatus {
     pub reason: WaitReason,
     /// The earliest time of the next attempt, if known.
     pub next_attempt_at: Option<Timestamp>,
-    #[serde(default)]
     pub detail: Option<WaitDetail>,
-    /// More exact than `detail`, if there are both.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub newer_detail: Option<NewerDetail>,
-}
-
-/// Further details. They have a field of their own, because that is where a node of 0.7 reads them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum NewerDetail {
-    /// The batch of the row checks who still belongs to its audience.
-    AudienceCheck,
-    /// A read or a write of Zajil's own database.
-    Database,
-    /// The node of the instance starts, stops or does not respond.
-    Node,
-    /// The channel refused the last attempt, and the next one is not due.
-    Retry,
-    /// Marketing waits for the callbacks that the channel has to repeat.
-    Repeats,
-    /// Batches wait until the node believes its clock again.
-    Clock,
 }
 
 /// Tells waits with the same reason apart.
@@ -90,8 +69,23 @@ pub enum WaitDetail {
     CapUnread,
     /// Marketing waits until callbacks arrive again.
     CallbacksStopped,
+    /// Marketing waits for the callbacks that the channel has to repeat.
+    Repeats,
     /// The rest of the disk is kept for outcomes and opt-outs. Never occurs in a cluster.
     DiskFull,
+    /// The batch of the row checks who still belongs to its audience.
+    AudienceCheck,
+    /// A read or a write of Zajil's own database.
+    Database {
+        /// Whether the instance has waited for [`STALLED_AFTER`].
+        is_stalled: bool,
+    },
+    /// The node of the instance starts, stops or does not respond.
+    Node,
+    /// The channel refused the last attempt, and the next one is not due.
+    Retry,
+    /// Batches wait until the node believes its clock again.
+    Clock,
 }
 
 impl WaitStatus {
@@ -100,18 +94,15 @@ impl WaitStatus {
             reason,
             next_attempt_at,
             detail: None,
-            newer_detail: None,
         }
     }
 
     pub fn for_node() -> Self {
-        Self::new(WaitReason::Offline, None).with_newer(NewerDetail::Node)
+        Self::new(WaitReason::Offline, None).with(WaitDetail::Node)
     }
 
     pub fn for_repeats(until: Timestamp) -> Self {
-        Self::new(WaitReason::Offline, Some(until))
-            .with(WaitDetail::CallbacksStopped)
-            .with_newer(NewerDetail::Repeats)
+        Self::new(WaitReason::Offline, Some(until)).with(WaitDetail::Repeats)
     }
 
     /// Nobody knows when somebody will pay, so that wait has no time.
@@ -128,17 +119,10 @@ impl WaitStatus {
         }
     }
 
-    #[must_use]
-    pub fn with_newer(self, detail: NewerDetail) -> Self {
-        Self {
-            newer_detail: Some(detail),
-            ..self
-        }
-    }
-
     /// Whether the wait is part of normal sending, so that an instance or a batch need not show it.
     pub fn is_routine(&self) -> bool {
-        self.reason == WaitReason::Pace && self.detail.is_none()
+        self.reason == WaitReason::Pace
+            && matches!(self.detail, None | Some(WaitDetail::Database { .. }))
     }
 
     pub const fn hold(&self) -> Option<&Hold> {

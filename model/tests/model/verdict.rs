@@ -9,7 +9,7 @@ use zajil_model::instance::pace::CapWait;
 use zajil_model::instance::verdict::{
     Cause, Count, MessageFacts, NumberFacts, Place, Position, Verdict, explain, verdict,
 };
-use zajil_model::instance::wait::{NewerDetail, STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
+use zajil_model::instance::wait::{STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
 use zajil_model::message::lifecycle::MessageEvent;
 use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::time::Timestamp;
@@ -42,9 +42,9 @@ fn obstacles() -> Vec<Obstacle> {
     use WaitReason::{Cap, Offline, Order, Pace, Paused, Schedule, SendingHours};
     let open = |reason| WaitStatus::new(reason, None);
     let timed = |reason| WaitStatus::new(reason, Some(LATER));
-    let database = |reason| open(reason).with_newer(NewerDetail::Database);
+    let database = |reason| open(reason).with(WaitDetail::Database { is_stalled: false });
     let unread = || open(Offline).with(WaitDetail::CapUnread);
-    let repeats = timed(Offline).with(WaitDetail::CallbacksStopped).with_newer(NewerDetail::Repeats);
+    let repeats = timed(Offline).with(WaitDetail::Repeats);
     vec![
         obstacle(Cause::Paused, open(Paused), |number, _| number.is_paused = true),
         obstacle(Cause::DiskFull, open(Pace).with(WaitDetail::DiskFull), |number, _| {
@@ -67,7 +67,7 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::Hold, WaitStatus::held(&MARKETING_HOLD), |_, message| {
             message.hold = Some(&MARKETING_HOLD);
         }),
-        obstacle(Cause::Clock, WaitStatus::new(Offline, None).with_newer(NewerDetail::Clock), |_, message| message.awaits_clock = true),
+        obstacle(Cause::Clock, WaitStatus::new(Offline, None).with(WaitDetail::Clock), |_, message| message.awaits_clock = true),
         obstacle(Cause::Callbacks, open(Offline).with(WaitDetail::CallbacksStopped), |_, message| {
             message.awaits_callbacks = true;
         }),
@@ -90,14 +90,14 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::BatchPaused, open(Paused), |_, message| {
             message.position = Position::BatchPaused;
         }),
-        obstacle(Cause::AudienceCheck, open(Schedule).with_newer(NewerDetail::AudienceCheck), |_, message| {
+        obstacle(Cause::AudienceCheck, open(Schedule).with(WaitDetail::AudienceCheck), |_, message| {
             message.position = Position::AwaitsCheck;
         }),
         obstacle(Cause::SendingHours, timed(SendingHours), |_, message| {
             message.position = Position::OutsideHours(LATER);
         }),
         obstacle(Cause::Order, open(Order), |_, message| message.position = Position::BehindEarlier),
-        obstacle(Cause::Retry, timed(Schedule).with_newer(NewerDetail::Retry), |_, message| {
+        obstacle(Cause::Retry, timed(Schedule).with(WaitDetail::Retry), |_, message| {
             message.position = Position::RetryAt(LATER);
         }),
         obstacle(Cause::AnswerLost, timed(Offline).with(WaitDetail::AnswerLost), |_, message| {
@@ -168,8 +168,8 @@ fn slow_database_is_never_blamed_on_the_channel() {
 
         let shown = explain(&number, &message).unwrap();
 
-        let details = (shown.detail, shown.newer_detail);
-        assert_eq!(details, (None, Some(NewerDetail::Database)), "{position:?}");
+        let database = WaitDetail::Database { is_stalled: false };
+        assert_eq!(shown.detail, Some(database), "{position:?}");
     }
 }
 
@@ -183,9 +183,14 @@ fn unread_opt_outs_become_a_problem_and_then_a_stall() {
         (shown.reason, shown.detail)
     };
 
-    let stalled = (WaitReason::Offline, Some(WaitDetail::Stalled));
-    assert_eq!(shown_after(Duration::ZERO), (WaitReason::Pace, None));
-    assert_eq!(shown_after(STALLED_AFTER / 2), (WaitReason::Offline, None));
+    let database = |is_stalled| Some(WaitDetail::Database { is_stalled });
+    let slow = (WaitReason::Offline, database(false));
+    let stalled = (WaitReason::Offline, database(true));
+    assert_eq!(
+        shown_after(Duration::ZERO),
+        (WaitReason::Pace, database(false))
+    );
+    assert_eq!(shown_after(STALLED_AFTER / 2), slow);
     assert_eq!(shown_after(STALLED_AFTER), stalled);
 }
 

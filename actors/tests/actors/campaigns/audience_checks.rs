@@ -6,7 +6,7 @@ use zajil_actors::batch::BatchView;
 use zajil_actors::engine::dispatch::SkipRows;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
-use zajil_model::instance::wait::NewerDetail;
+use zajil_model::instance::wait::WaitDetail;
 use zajil_model::message::lifecycle::Status;
 
 use crate::support::batches::{club, copy_audience, create_batch_on};
@@ -62,8 +62,8 @@ async fn no_row_leaves_until_the_next_owner_has_checked() {
     let waiting = campaign.view_after(20).await;
     assert_eq!(campaign.cluster.whatsapp.frames().len(), 0);
     assert!(waiting.check.unwrap().error.is_some());
-    let detail = waiting.waiting[0].wait.newer_detail;
-    assert_eq!(detail, Some(NewerDetail::AudienceCheck));
+    let detail = waiting.waiting[0].wait.detail;
+    assert_eq!(detail, Some(WaitDetail::AudienceCheck));
 
     campaign.cluster.kill(campaign.checker);
     let answers = CallFault::Delay(Duration::ZERO);

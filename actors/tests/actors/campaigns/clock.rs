@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use zajil_model::instance::wait::NewerDetail;
+use zajil_model::instance::wait::WaitDetail;
 
 use super::rules::per_minute;
 use super::*;
@@ -112,8 +112,8 @@ async fn only_batches_wait_while_the_clock_is_in_doubt() {
     seconds(30).await;
     assert_eq!(world.whatsapp.frames().len(), 1);
     assert_eq!(
-        world.batch(id).await.waiting[0].wait.newer_detail,
-        Some(NewerDetail::Clock)
+        world.batch(id).await.waiting[0].wait.detail,
+        Some(WaitDetail::Clock)
     );
 
     clock.is_in_doubt.store(false, Ordering::Relaxed);

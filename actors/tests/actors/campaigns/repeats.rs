@@ -7,7 +7,7 @@ use std::time::Duration;
 use zajil_actors::engine::dispatch::ReportEvents;
 use zajil_model::id::BatchId;
 use zajil_model::instance::fault::CallbackNeed;
-use zajil_model::instance::wait::{NewerDetail, WaitStatus};
+use zajil_model::instance::wait::{WaitDetail, WaitStatus};
 use zajil_model::time::Timestamp;
 
 use super::rules::per_minute;
@@ -238,7 +238,7 @@ async fn cluster_waits_only_after_all_nodes_were_down() {
     seconds(60).await;
     let record = cluster.store.message(offer).await.unwrap().unwrap();
     let wait = cluster.engine(3).instances().waiting_for(&record).await;
-    assert_eq!(wait.unwrap().newer_detail, Some(NewerDetail::Repeats));
+    assert_eq!(wait.unwrap().detail, Some(WaitDetail::Repeats));
 
     seconds(300).await;
     assert_eq!(cluster.whatsapp.frames().len(), 3);

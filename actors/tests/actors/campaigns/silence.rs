@@ -6,7 +6,7 @@ use std::time::Duration;
 use zajil_actors::engine::dispatch::ReportEvents;
 use zajil_model::id::BatchId;
 use zajil_model::instance::fault::{CallbackNeed, FaultCause, MAX_REPEAT_WAIT};
-use zajil_model::instance::wait::{NewerDetail, WaitDetail};
+use zajil_model::instance::wait::WaitDetail;
 use zajil_model::message::{Message, Purpose};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Quality, TransportEvent};
@@ -98,7 +98,7 @@ async fn campaign_waits_without_callbacks_and_resumes_with_them() {
     // The callbacks were missing for 742 seconds, so their repeats get 1,113.
     assert_eq!(world.sent_within(1_100).await, 0);
     let wait = world.batch(batch).await.waiting[0].wait.clone();
-    assert_eq!(wait.newer_detail, Some(NewerDetail::Repeats));
+    assert_eq!(wait.detail, Some(WaitDetail::Repeats));
 
     seconds(30).await;
     assert_eq!(

@@ -6,7 +6,7 @@ use std::time::Duration;
 use zajil_model::id::MessageId;
 use zajil_model::instance::DesiredSession;
 use zajil_model::instance::hold::{Hold, HoldScope};
-use zajil_model::instance::wait::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
+use zajil_model::instance::wait::{WaitDetail, WaitReason, WaitStatus};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::message::{Message, Purpose};
@@ -29,11 +29,11 @@ impl Obstacle {
     const ALL: [Self; 4] = [Self::Hold, Self::Disconnected, Self::DiskFull, Self::Paused];
 
     fn named_by(wait: &WaitStatus) -> Self {
-        match (wait.reason, &wait.detail, wait.newer_detail) {
-            (WaitReason::Restricted, Some(WaitDetail::Hold(_)), None) => Self::Hold,
-            (WaitReason::Offline, None, None) => Self::Disconnected,
-            (WaitReason::Pace, Some(WaitDetail::DiskFull), None) => Self::DiskFull,
-            (WaitReason::Paused, None, None) => Self::Paused,
+        match (wait.reason, &wait.detail) {
+            (WaitReason::Restricted, Some(WaitDetail::Hold(_))) => Self::Hold,
+            (WaitReason::Offline, None) => Self::Disconnected,
+            (WaitReason::Pace, Some(WaitDetail::DiskFull)) => Self::DiskFull,
+            (WaitReason::Paused, None) => Self::Paused,
             _ => panic!("{wait:?} names no obstacle"),
         }
     }
@@ -125,7 +125,8 @@ async fn message_and_instance_name_a_hanging_database() {
     store.pause_appends();
     seconds(10).await;
 
-    let database = WaitStatus::new(WaitReason::Offline, None).with_newer(NewerDetail::Database);
+    let database =
+        WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::Database { is_stalled: false });
     let instances = world.engine.instances();
     let view = instances.instance_view(&world.instance).await;
     assert_eq!(world.wait_of(last).await, database);

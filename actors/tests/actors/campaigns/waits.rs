@@ -138,7 +138,7 @@ async fn held_back_rows_are_counted_until_their_next_status() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn instance_that_sends_nothing_without_a_reason_is_stalled() {
+async fn instance_that_sends_nothing_for_a_minute_is_stalled() {
     let store = Arc::new(FaultyStore::default());
     let world = World::on(Arc::clone(&store) as _, per_second(1.0)).await;
     let to = |n| text(&format!("+96650123456{n}"), "hello");
@@ -155,9 +155,10 @@ async fn instance_that_sends_nothing_without_a_reason_is_stalled() {
 
     store.pause_appends();
     seconds(STALLED_AFTER.as_secs() - 5).await;
-    assert_eq!(detail().await, None);
+    let database = |is_stalled| Some(WaitDetail::Database { is_stalled });
+    assert_eq!(detail().await, database(false));
     seconds(10).await;
-    assert_eq!(detail().await, Some(WaitDetail::Stalled));
+    assert_eq!(detail().await, database(true));
 
     store.resume_appends();
     world.wait_for_status(first.plus(8), Status::Sent).await;

@@ -1,9 +1,7 @@
 //! Turns a verdict into the reason that routes, commands and pages show.
 
 use super::{Cause, MessageFacts, NumberFacts, Verdict, Wait, verdict};
-use crate::instance::wait::{
-    NewerDetail, SLOW_AFTER, STALLED_AFTER, WaitDetail, WaitReason, WaitStatus,
-};
+use crate::instance::wait::{SLOW_AFTER, STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
 
 /// Returns what a message waits for, or `None` if nothing keeps it back.
 pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitStatus> {
@@ -16,10 +14,10 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
     Some(match cause {
         Cause::AnswerLost => offline(WaitDetail::AnswerLost),
         Cause::Schedule => plain(WaitReason::Schedule),
-        Cause::Retry => plain(WaitReason::Schedule).with_newer(NewerDetail::Retry),
+        Cause::Retry => plain(WaitReason::Schedule).with(WaitDetail::Retry),
         Cause::Paused | Cause::BatchPaused => plain(WaitReason::Paused),
-        Cause::AudienceCheck => plain(WaitReason::Schedule).with_newer(NewerDetail::AudienceCheck),
-        Cause::Clock => plain(WaitReason::Offline).with_newer(NewerDetail::Clock),
+        Cause::AudienceCheck => plain(WaitReason::Schedule).with(WaitDetail::AudienceCheck),
+        Cause::Clock => offline(WaitDetail::Clock),
         Cause::SendingHours => plain(WaitReason::SendingHours),
         Cause::DiskFull => paced(WaitDetail::DiskFull),
         Cause::Offline => plain(WaitReason::Offline),
@@ -57,8 +55,5 @@ fn for_database(number: &NumberFacts, is_long: bool) -> WaitStatus {
         WaitReason::Pace
     };
     let is_stalled = number.delays.stuck_for >= STALLED_AFTER;
-    WaitStatus {
-        detail: is_stalled.then_some(WaitDetail::Stalled),
-        ..WaitStatus::new(reason, None).with_newer(NewerDetail::Database)
-    }
+    WaitStatus::new(reason, None).with(WaitDetail::Database { is_stalled })
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
+use super::{WaitDetail, WaitReason, WaitStatus};
 use crate::instance::hold::{HeldContent, Hold};
 use crate::message::Purpose;
 use crate::time::Timestamp;
@@ -134,7 +134,7 @@ impl PastCause {
             Self::DiskFull => plain(WaitReason::Pace).with(WaitDetail::DiskFull),
             Self::DailyCap | Self::CapOfCampaigns => plain(WaitReason::Cap),
             Self::Callbacks => offline(WaitDetail::CallbacksStopped),
-            Self::Repeats => offline(WaitDetail::CallbacksStopped).with_newer(NewerDetail::Repeats),
+            Self::Repeats => offline(WaitDetail::Repeats),
         }
     }
 

@@ -182,8 +182,8 @@ pub struct Message {
     /// Reference of the client, returned in every response about the message.
     #[serde(rename = "ref", default, skip_serializing_if = "Option::is_none")]
     pub client_ref: Option<Box<str>>,
-    /// In a row of an audience: the kind of its source. `None` in a row of an uploaded list, and in
-    /// the rows that version 0.4 or earlier has stored.
+    /// In a row of an audience: the kind of its source. `None` in a row of an uploaded list, and if
+    /// the source is not recorded.
     #[serde(rename = "src", default, skip_serializing_if = "Option::is_none")]
     pub copied_from: Option<SourceKind>,
     #[serde(
@@ -198,15 +198,15 @@ pub struct Message {
     /// Channel id of the message that this one quotes.
     #[serde(rename = "re", default, skip_serializing_if = "Option::is_none")]
     pub reply_to: Option<Box<str>>,
-    /// `None` outside of batches, and in rows that version 0.2 accepted.
+    /// `None` outside of batches, and if the position is not recorded.
     #[serde(rename = "row", default, skip_serializing_if = "Option::is_none")]
     pub list_position: Option<ListPosition>,
     /// In a copy of a row or a contact: when the original was stored. To an erased person: just after
     /// the erasure, which may be dated ahead of the clock.
     #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
-    /// In a row of an [attempt](crate::batch::attempts): the original of which it is a copy. Copies
-    /// that version 0.4 or earlier has stored lack it.
+    /// In a row of an [attempt](crate::batch::attempts): the original of which it is a copy. `None`
+    /// if the original is not recorded.
     #[serde(rename = "of", default, skip_serializing_if = "Option::is_none")]
     pub copy_of: Option<MessageId>,
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]

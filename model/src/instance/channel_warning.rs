@@ -43,7 +43,7 @@ pub struct ChannelWarning {
     pub kind: WarningKind,
     /// The English sentence. [`Self::problem`] has its code, too.
     pub text: Box<str>,
-    /// `None` if Zajil 0.4 or earlier has stored the warning.
+    /// If `None`, the code is recognised by the text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<Box<ProblemCode>>,
     /// When the channel gave it. A repeated callback has the same time.
@@ -139,7 +139,7 @@ impl ChannelWarning {
         self.code.as_ref()?.values.get(name).map(String::as_str)
     }
 
-    /// Whether both come from the same callback. A warning of 0.4 has only its text to tell that.
+    /// Whether both come from the same callback. Without a code, only the text tells that.
     fn is_repeated_by(&self, other: &Self) -> bool {
         let says_the_same = match (&self.code, &other.code) {
             (Some(own), Some(other)) => own == other,

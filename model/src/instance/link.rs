@@ -11,7 +11,7 @@ use crate::people::phone::Phone;
 pub struct PhoneLink {
     /// The number that was unlinked last.
     pub last_phone: Option<Phone>,
-    /// Version 0.3 has logged it out, and kept no number.
+    /// A phone was logged out whose number is not recorded.
     pub had_unknown_phone: bool,
     pub awaits_history: bool,
     /// `None` during a pause that a user has asked for.

@@ -138,7 +138,7 @@ crate::listed_enum! {
         Failing => "failing",
         Done => "done",
         Lost => "lost",
-        /// Version 0.3 has paired the device, and kept no record.
+        /// The device has no record of its first sync.
         Unknown => "unknown",
     }
 }

@@ -45,7 +45,7 @@ pub struct MediaFile {
     pub mime_type: Box<str>,
     /// In bytes.
     pub size: u64,
-    /// Set if a person sent the file. Versions up to 0.3 did not note that.
+    /// Set if the file is known to come from a person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<FileOrigin>>,
     /// `None` for an ordinary file, and for one whose encoding is not known.

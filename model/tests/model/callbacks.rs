@@ -172,7 +172,7 @@ fn stored_silence_needs_its_deadline_and_outlasts_a_reply() {
 }
 
 #[test]
-fn stored_silence_is_exchanged_with_version_0_4() {
+fn silence_that_version_0_4_has_stored_is_resumed() {
     #[derive(Serialize, Deserialize)]
     struct Released {
         has_heard: bool,

@@ -59,7 +59,7 @@ pub(crate) fn of(failure: Failure) -> Advice {
         133_010 => (usual.resend, problem::register_number()),
         code if CALL_LIMITS.contains(&code) => (usual.resend, problem::app_rate_limited()),
         code if MAINTENANCE.contains(&code) => (usual.resend, problem::in_maintenance()),
-        // Version 0.2 also stored dropped messages with this reason.
+        // A stored failure can have this reason although Meta has only dropped the message.
         DROPPED if reason == Reason::InvalidContent => {
             (Resend::Yes, problem::dropped_without_cause())
         }

@@ -82,8 +82,9 @@ pub struct SavedSilence {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 struct Round {
-    /// The first 255 acks, for the deadlines. Nodes of 0.7 read this field as a byte.
+    /// All acks, up to 255. The deadlines follow from them.
     count: u8,
+    /// The acks that need receipts. See [`ACKS_BEFORE_FIRST_RECEIPT`].
     acks: u32,
     /// By [`Receipt`].
     receipts: [u32; 3],

@@ -86,7 +86,7 @@ pub struct HoldHistory {
     /// The time of the last such refusal.
     restricted_at: Option<Timestamp>,
     tried_at: Option<Timestamp>,
-    /// Whether the holds that await evidence are stored as from version 0.7 on.
+    /// Whether the holds that await evidence need no [conversion](Self::upgrade).
     is_upgraded: bool,
 }
 

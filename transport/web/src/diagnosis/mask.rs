@@ -1,5 +1,5 @@
 //! Removes people and keys from the library's texts. After an update, read its warnings again:
-//! those of 0.7.0 have what a person wrote only in quotes or in a stanza.
+//! so far, they have what a person wrote only in quotes or in a stanza.
 
 use whatsapp_rust::wacore_binary::token::index_of_token;
 

@@ -28,7 +28,7 @@ const MAX_SHORT_WAITS: u32 = 3;
 pub(super) struct RateWait {
     pub(super) until: Timestamp,
     count: u32,
-    /// Version 0.3 stored none: it waited only after a rate limit.
+    /// `None` stands for a rate limit.
     #[serde(default)]
     pub(super) code: Option<u32>,
 }

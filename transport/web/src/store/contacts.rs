@@ -16,7 +16,7 @@ use crate::person::Person;
 pub(super) struct Contact {
     /// A message went in either direction.
     pub(super) has_chat: bool,
-    /// `None` beside a chat that version 0.3 has noted.
+    /// `None` if it is not recorded who has written in the chat.
     pub(super) has_written: Option<bool>,
     /// The end of the cycle in which the quota of new chats has counted them.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -38,7 +38,7 @@ zajil_model::listed_enum! {
         DeviceChanges = 18,
         /// The notices of the parts that are still to be read.
         HistoryParts = 19,
-        /// Written only by version 0.3, like `Excerpts`.
+        /// Unsealed texts, like `Excerpts`. Both are only read, until their rows have expired.
         SentMessages = 64,
         PendingInbound = 65,
         MessageSecrets = 66,

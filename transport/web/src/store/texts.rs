@@ -17,7 +17,7 @@ use crate::person::Person;
 struct TextRow {
     /// Its key in `Texts`. It begins with the person.
     key: String,
-    /// Where version 0.3 has stored it.
+    /// Where the text is if it was stored unsealed.
     plain_table: Table,
     plain_key: String,
 }
@@ -29,7 +29,7 @@ impl Store {
 
     /// Returns a message that a phone could not decrypt, unless its recipient has opted out since.
     pub(super) async fn message_to_resend(&self, chat: &str, id: &str) -> Result<Option<Vec<u8>>> {
-        // Version 0.5 has stored no purposes. Every opt-out covers marketing.
+        // Without a stored purpose, assume marketing, which every opt-out covers.
         let purpose = self.read(Table::Purposes, id).await?;
         let purpose = purpose.unwrap_or(Purpose::Marketing);
         let person = Person::of(&[chat.parse::<Jid>().ok().as_ref()]);

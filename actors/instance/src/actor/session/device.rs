@@ -66,7 +66,7 @@ impl SessionManager {
     /// Opens the first session of an actor. An unpaired device may have keys from before a restore.
     pub(in crate::actor) fn start(&mut self, me: &ActorContext) {
         if self.is_unpaired() {
-            // Version 0.3 left no other sign of a phone, and even a failed pairing ends this one.
+            // This may be the only sign of a former phone, and even a failed pairing ends it.
             if self.close_reason == Some(CloseReason::LoggedOut) && !me.instance.link.was_linked() {
                 me.context.devices.note_unknown_phone(&me.instance);
             }

@@ -1,4 +1,4 @@
-//! The stored form of a [`HoldHistory`], which version 0.7 reads and writes too.
+//! The stored form of a [`HoldHistory`].
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,8 @@ pub(super) struct StoredHistory {
     ended: Holds,
     restricted_at: Option<Timestamp>,
     tried_at: Option<Timestamp>,
-    /// Version 0.6 has stored only this about a block.
+    /// Only read. Without `blocked`, it stands for a block whose reason and time are unknown.
+    #[serde(skip_serializing)]
     is_confirmed: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     blocked: Option<Block>,
@@ -24,7 +25,7 @@ pub(super) struct StoredHistory {
     is_unproven: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_upgraded: bool,
-    /// Version 0.7 leaves it out, which at worst allows another hour of frequent trials.
+    /// If it is missing, that at worst allows another hour of frequent trials.
     #[serde(skip_serializing_if = "Option::is_none")]
     begun_at: Option<Timestamp>,
 }
@@ -58,7 +59,7 @@ impl From<HoldHistory> for StoredHistory {
             ended: history.ended,
             restricted_at: history.restricted_at,
             tried_at: history.tried_at,
-            is_confirmed: history.state.block().is_some(),
+            is_confirmed: false,
             blocked: history.state.block(),
             recovered: history.state.recovery(),
             is_upgraded: history.is_upgraded,

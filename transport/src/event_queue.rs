@@ -7,6 +7,7 @@ use std::mem;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use zajil_tasks::Tasks;
 
 use crate::metrics::TransportMetrics;
@@ -22,6 +23,8 @@ pub struct EventQueue {
     tasks: Tasks,
     metrics: TransportMetrics,
     pending: Mutex<PendingEvents>,
+    /// Notified when the task that waits for the sink has passed on the last event.
+    pumped: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -38,6 +41,7 @@ impl EventQueue {
             tasks,
             metrics,
             pending: Mutex::default(),
+            pumped: Notify::new(),
         }
     }
 
@@ -72,6 +76,14 @@ impl EventQueue {
         }
     }
 
+    /// Waits until the sink has all events that were flushed.
+    pub async fn wait_flushed(&self) {
+        let pumped = self.pumped.notified();
+        if self.pending.lock().pumping {
+            pumped.await;
+        }
+    }
+
     pub fn is_full(&self) -> bool {
         self.pending.lock().events.len() >= WAITING_LIMIT
     }
@@ -83,6 +95,7 @@ impl EventQueue {
                 let mut pending = self.pending.lock();
                 if pending.events.is_empty() {
                     pending.pumping = false;
+                    self.pumped.notify_waiters();
                     return;
                 }
                 mem::take(&mut pending.events)

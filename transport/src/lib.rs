@@ -99,6 +99,9 @@ pub struct Capabilities {
     /// Whether the instance is a linked device of a phone: it has to be paired, gets a [`Device`],
     /// and stays connected while it is idle.
     pub is_device: bool,
+    /// Whether delivery and read receipts arrive over the connection of the instance, so that the
+    /// channel keeps them back while the instance is not connected.
+    pub receipts_need_session: bool,
     /// If set, each message to a person whom [`Transport::knows`] not is a first contact.
     pub first_contacts: Option<Budget>,
 }
@@ -114,6 +117,7 @@ impl Capabilities {
             reply_window: None,
             names_messages: false,
             is_device: false,
+            receipts_need_session: false,
             first_contacts: None,
         }
     }
@@ -160,8 +164,7 @@ pub trait MessageIds: Send + Sync + fmt::Debug {
 /// Whether to wait for answers when a transport stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopMode {
-    /// Accept no more messages. Answers to messages in flight arrive until the transport is
-    /// dropped.
+    /// Accept no more messages. Answers to messages in flight may still arrive.
     Drain,
     /// Stop immediately. Messages in flight are reported as [`TransportEvent::Ambiguous`].
     Abort,
@@ -222,8 +225,9 @@ pub trait Transport: Send + Sync + fmt::Debug {
         Err(CallError::Unsupported)
     }
 
-    /// Stops the transport. That of a linked device returns after its last write, with its connection
-    /// closed. Dropping it also closes the connection.
+    /// Stops the transport. Returns after the receipts that the channel will not repeat are in the
+    /// sink, and after the last write of a linked device. Dropping the transport also closes its
+    /// connection, but loses the events that are on their way.
     async fn stop(&self, mode: StopMode);
 }
 

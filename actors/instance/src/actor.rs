@@ -284,6 +284,7 @@ impl Actor for InstanceActor {
             let me = &state.me;
             let since = me.context.node.store.silent_since(me.id());
             let silent_from = silent_from(arrived.at, since, me.now(), me.mono());
+            state.session.receipts_until = arrived.receipts_until;
             state.outbox.resume(arrived, silent_from, mono);
         }
         let _main = self.context.node.runtimes.main.enter();
@@ -313,7 +314,7 @@ impl Actor for InstanceActor {
         state.process_reports();
         state.handle_message(msg);
         state.make_progress();
-        state.reply_if_quiet();
+        state.close_if_quiet();
         if (idle_may_end && state.may_leave()) || state.is_drained() {
             state.leave();
         }

@@ -28,7 +28,8 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Instances {
-    /// Waits until the instances of a shard have no message in flight.
+    /// Waits until the instances of a shard have no message in flight, and have got the receipts
+    /// that were on their way.
     #[boxed]
     pub async fn stop_sending(&self, shard: Shard) {
         join_all(self.call_instances(shard, InstanceMsg::StopSending)).await;
@@ -61,11 +62,11 @@ impl Instances {
     }
 
     /// Sends a request to every running instance of a shard.
-    fn call_instances(
+    fn call_instances<T>(
         &self,
         shard: Shard,
-        request: fn(oneshot::Sender<InstanceHandover>) -> InstanceMsg,
-    ) -> Vec<oneshot::Receiver<InstanceHandover>> {
+        request: fn(oneshot::Sender<T>) -> InstanceMsg,
+    ) -> Vec<oneshot::Receiver<T>> {
         let call = |handle: &Arc<InstanceHandle>| {
             let (reply, answer) = oneshot::channel();
             // An instance without an actor has nothing in flight.
@@ -123,9 +124,9 @@ impl Instances {
 
     /// Notes that this node has acquired a group, and keeps the state of the former owner for the
     /// actors of this epoch. Reads their instances in the background, while the store opens the group.
-    pub fn receive_group(&self, group: ShardGroup, epoch: Epoch, from: &[Handover]) {
+    pub fn receive_group(&self, group: ShardGroup, epoch: Epoch, from: Option<&Handover>) {
         let is_valid = |from: &&Handover| from.released.next() == epoch && !from.state.is_empty();
-        let all = Vec::from_iter(from.iter().filter(is_valid).flat_map(decode));
+        let all = from.filter(is_valid).map_or_default(decode);
         let (instances, now) = (self.clone(), self.node.clock.mono());
         self.context.handovers.insert(group, &all, epoch, now);
         self.node.tasks.spawn(async move {
@@ -137,8 +138,8 @@ impl Instances {
     }
 }
 
-/// Without the state, the pacing restarts and is slower at first. That delays messages, but does no
-/// harm.
+/// Without the state, the pacing restarts and is slower at first. That delays messages and
+/// receipts, but does no harm.
 fn decode(handover: &Handover) -> Vec<InstanceHandover> {
     zajil_msgpack::from_slice(&handover.state).unwrap_or_else(|error| {
         tracing::warn!(node = handover.from.0, %error, "cannot read a handover state");

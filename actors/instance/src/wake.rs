@@ -1,4 +1,5 @@
-//! Starts the actors of the instances that have unsettled messages, and those of linked devices.
+//! Starts the actors of the instances that have unsettled messages or await receipts, and those of
+//! linked devices.
 
 use std::time::Duration;
 
@@ -50,7 +51,8 @@ impl Instances {
         job.retry(WAKE_AGAIN, wake).await;
     }
 
-    /// Starts the instances that have work and then the linked devices, of one group or of all shards.
+    /// Starts the instances that have work, then those that await receipts, and then the linked
+    /// devices, of one group or of all shards.
     ///
     /// # Errors
     /// One of the errors. The other instances were started in spite of it.
@@ -62,10 +64,24 @@ impl Instances {
         let is_chosen = |shard| only.is_none() || shards.contains(&shard);
         let mut woken = self.wake_with_work(is_chosen).await;
         shards.retain(|shard| self.node.ownership.owns(*shard));
+        for shard in &shards {
+            woken = woken.and(self.wake_for_receipts(*shard).await);
+        }
         for shard in RECORDS.without_empty(&*self.node.store, shards).await {
             woken = woken.and(self.wake_devices(shard).await);
         }
         woken
+    }
+
+    /// Connects the instances that have sent just before their shard was handed over to this node.
+    async fn wake_for_receipts(&self, shard: Shard) -> Result<(), EngineError> {
+        let now = self.node.clock.now();
+        for id in self.context.handovers.awaiting_receipts(shard, now) {
+            if let Some(instance) = self.instance(id).await? {
+                self.registry.wake(&instance, Vec::new());
+            }
+        }
+        Ok(())
     }
 
     async fn wake_devices(&self, shard: Shard) -> Result<(), EngineError> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::json;
+use zajil_model::cluster::shard_group::GROUP_SHARDS;
 
 use super::{Cluster, SHARDS};
 use crate::operator::Pace;
@@ -44,6 +45,24 @@ impl Cluster {
             let is_replaced = owned[&node] == 0 && owned.values().sum::<u64>() == SHARDS;
             let is_aside = is_replaced && !is_ready;
             is_aside.then_some(()).ok_or((owned, is_ready))
+        })
+        .await;
+    }
+
+    /// Waits until the nodes other than `aside` own even shares of all shards. After a takeover,
+    /// that can take a further handover.
+    ///
+    /// # Panics
+    /// That is not the case, and nothing has changed for `timeout`.
+    pub async fn await_even_without(&self, aside: u8, timeout: Duration) {
+        await_with_progress("the shares are even", timeout, async || {
+            let mut owned = self.owned_shards().await;
+            owned.remove(&aside);
+            let (fewest, most) = (owned.values().min(), owned.values().max());
+            let spread = most.zip(fewest).map_or(0, |(most, fewest)| most - fewest);
+            let is_whole = owned.values().sum::<u64>() == SHARDS;
+            let is_even = is_whole && spread <= u64::from(GROUP_SHARDS);
+            is_even.then_some(()).ok_or(owned)
         })
         .await;
     }

@@ -125,6 +125,7 @@ impl TransportFactory for CloudFactory {
             reply_window: Some(REPLY_WINDOW),
             names_messages: true,
             is_device: false,
+            receipts_need_session: false,
             first_contacts: None,
         }
     }

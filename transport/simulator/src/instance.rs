@@ -37,8 +37,6 @@ pub(crate) enum ConnectionPhase {
     /// A client is connected, but the session is still connecting or reconnecting.
     Offline,
     Online,
-    /// Accepts no more frames. Answers still arrive.
-    Draining,
     /// The session ended. Only opening the instance again can change this.
     Ended(SessionEnd),
 }
@@ -214,10 +212,7 @@ impl SimulatedInstance {
     }
 
     fn is_listening(&self) -> bool {
-        matches!(
-            self.phase,
-            ConnectionPhase::Online | ConnectionPhase::Draining
-        )
+        self.phase == ConnectionPhase::Online
     }
 
     /// Removes an answered frame. Returns `false` if the connection that sent the frame has ended.

@@ -147,8 +147,14 @@ impl TransportFactory for SimulatorFactory {
     }
 
     fn capabilities(&self, settings: &TransportSettings) -> Capabilities {
+        // A simulator process has its own script, which this node does not know.
+        let has_receipts = settings.get(ADDRESS).is_some()
+            || self
+                .script(settings)
+                .is_ok_and(|script| script.receipts.is_some());
         Capabilities {
             is_device: settings.get(PAIRING).is_some(),
+            receipts_need_session: has_receipts,
             ..Capabilities::new(self.is_idempotent(settings))
         }
     }

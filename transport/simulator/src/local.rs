@@ -27,10 +27,7 @@ impl Transport for LocalTransport {
         frames.split_off(accepted)
     }
 
-    async fn stop(&self, mode: StopMode) {
-        match mode {
-            StopMode::Drain => self.instance.drain(),
-            StopMode::Abort => self.instance.close(),
-        }
+    async fn stop(&self, _mode: StopMode) {
+        self.instance.close_and_flush().await;
     }
 }

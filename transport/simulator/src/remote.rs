@@ -3,13 +3,17 @@
 //! Submitting never waits: messages (frames) go to a bounded queue, and the task of the connection
 //! writes them. When the connection drops, unanswered frames are reported as ambiguous and all
 //! instances as offline. The task reconnects until no instance is open.
+//!
+//! The simulator sends each receipt once, to the client that is connected at that moment. So a
+//! transport that stops keeps reading until the simulator has confirmed the close.
 
 use std::mem;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 use zajil_model::id::InstanceId;
 use zajil_model::message::wa_id::WaId;
 use zajil_model::people::phone::Phone;
@@ -31,6 +35,10 @@ const QUEUE_FRAMES: usize = 65_536;
 /// Minimum number of unanswered frames remembered per instance. A node has far fewer frames of an
 /// instance in flight. So it no longer waits for an answer to a frame that is forgotten here.
 const UNANSWERED_KEPT: usize = 4_096;
+
+/// Time limit for the simulator to confirm a close. It is shorter than the five seconds for which a
+/// handover waits until sending has stopped.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// All simulator processes in use, by address.
 #[derive(Debug)]
@@ -79,8 +87,12 @@ impl RemoteSimulators {
                 .or_insert_with(|| self.remote(address))
                 .clone()
         };
-        let handle = remote.open(instance, phone, event_queue);
-        RemoteTransport { remote, handle }
+        let handle = remote.open(instance, phone, event_queue.clone());
+        RemoteTransport {
+            remote,
+            handle,
+            event_queue,
+        }
     }
 
     fn remote(&self, address: &str) -> Arc<RemoteSimulator> {
@@ -135,7 +147,8 @@ struct RemoteInstance {
     phone: Phone,
     event_queue: Arc<EventQueue>,
     online: bool,
-    draining: bool,
+    /// Set while the simulator has not confirmed a close. Dropping it ends the wait for that.
+    closing: Option<oneshot::Sender<()>>,
     reported_offline: bool,
     unanswered: PendingFrames,
 }
@@ -209,7 +222,7 @@ impl RemoteSimulator {
             phone,
             event_queue,
             online: false,
-            draining: false,
+            closing: None,
             reported_offline: false,
             unanswered,
         };
@@ -237,7 +250,7 @@ impl RemoteSimulator {
         let Some(open) = state.instances.get_mut(&handle) else {
             return 0;
         };
-        if !open.online || open.draining || open.event_queue.is_full() {
+        if !open.online || open.closing.is_some() || open.event_queue.is_full() {
             return 0;
         }
         let accepted = &frames[..frames.len().min(room)];
@@ -253,7 +266,22 @@ impl RemoteSimulator {
         accepted.len()
     }
 
-    /// Closes an instance. Its unanswered frames become ambiguous.
+    /// Asks the simulator to close an instance, whose events are still passed on. The result ends
+    /// when no more can arrive. Returns `None` if none are on their way.
+    fn begin_close(&self, handle: u32) -> Option<oneshot::Receiver<()>> {
+        let mut state = self.state.lock();
+        if !state.connected {
+            return None;
+        }
+        let (closing, closed) = oneshot::channel();
+        state.instances.get_mut(&handle)?.closing = Some(closing);
+        let confirm = true;
+        state.queue.push(EngineMessage::Close { handle, confirm });
+        self.changed.notify_one();
+        Some(closed)
+    }
+
+    /// Closes an instance at once. Its unanswered frames become ambiguous.
     fn close(&self, handle: u32) {
         let event_queue = {
             let mut state = self.state.lock();
@@ -262,8 +290,9 @@ impl RemoteSimulator {
             };
             let events = closed.ambiguous(self.clock.now());
             closed.event_queue.add(events);
-            if state.connected {
-                state.queue.push(EngineMessage::Close { handle });
+            if state.connected && closed.closing.is_none() {
+                let confirm = false;
+                state.queue.push(EngineMessage::Close { handle, confirm });
             }
             closed.event_queue
         };
@@ -333,6 +362,8 @@ impl RemoteSimulator {
                 instance.event_queue.add(events);
                 event_queues.push(instance.event_queue.clone());
             }
+            // The next connection must not open these again.
+            state.instances.retain(|_, open| open.closing.is_none());
         }
         event_queues.iter().for_each(EventQueue::flush);
     }
@@ -343,6 +374,7 @@ impl RemoteSimulator {
 pub(super) struct RemoteTransport {
     remote: Arc<RemoteSimulator>,
     handle: u32,
+    event_queue: Arc<EventQueue>,
 }
 
 #[boxed]
@@ -355,15 +387,16 @@ impl Transport for RemoteTransport {
         frames.split_off(accepted)
     }
 
-    async fn stop(&self, mode: StopMode) {
-        match mode {
-            StopMode::Drain => {
-                if let Some(instance) = self.remote.state.lock().instances.get_mut(&self.handle) {
-                    instance.draining = true;
-                }
-            }
-            StopMode::Abort => self.remote.close(self.handle),
+    async fn stop(&self, _mode: StopMode) {
+        if let Some(closed) = self.remote.begin_close(self.handle)
+            && tokio::time::timeout(CLOSE_TIMEOUT, closed).await.is_err()
+        {
+            let address = &self.remote.address;
+            tracing::warn!(%address, "the simulator confirms no close: receipts may be lost");
         }
+        self.remote.close(self.handle);
+        self.event_queue.flush();
+        self.event_queue.wait_flushed().await;
     }
 }
 

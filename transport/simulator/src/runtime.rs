@@ -214,13 +214,15 @@ impl OpenInstance {
         self.event_queue.is_full()
     }
 
-    /// Accepts no more frames. Answers still arrive.
-    pub(crate) fn drain(&self) {
-        self.runtime.state.lock().world.drain(self.key);
+    /// Closes the instance, and waits until the sink has its last event. Later receipts are held
+    /// for the next client.
+    pub(crate) async fn close_and_flush(&self) {
+        self.close();
+        self.event_queue.wait_flushed().await;
     }
 
     /// Closes the instance. Unanswered frames become ambiguous.
-    pub(crate) fn close(&self) {
+    fn close(&self) {
         {
             let mut state = self.runtime.state.lock();
             let events = state.world.close(self.key, self.runtime.now());

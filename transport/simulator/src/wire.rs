@@ -56,9 +56,13 @@ pub(crate) enum EngineMessage {
         handle: u32,
         frames: Vec<WireFrame>,
     },
+    /// Closes an instance. The simulator holds its later receipts for the next client.
     Close {
         #[serde(rename = "line")]
         handle: u32,
+        /// Whether the engine waits for [`SimulatorMessage::Closed`].
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        confirm: bool,
     },
 }
 
@@ -76,6 +80,8 @@ pub(crate) enum SimulatorMessage {
         #[serde(rename = "lines")]
         by_instance: Vec<(u32, Vec<WireEvent>)>,
     },
+    /// Follows the last event of a closed instance.
+    Closed { handle: u32 },
 }
 
 /// One attempt to send a message (frame), without its content: the simulator does not need that.
@@ -304,7 +310,10 @@ mod tests {
     /// A node and a simulator of different releases must understand each other.
     #[test]
     fn encoded_names_are_those_of_the_first_release() {
-        let close = EngineMessage::Close { handle: 7 };
+        let close = EngineMessage::Close {
+            handle: 7,
+            confirm: false,
+        };
         let events = SimulatorMessage::Events {
             by_instance: Vec::new(),
         };

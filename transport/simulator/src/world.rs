@@ -186,18 +186,6 @@ impl World {
         result
     }
 
-    /// Accepts no more frames of an instance. Answers still arrive.
-    pub(crate) fn drain(&mut self, key: SessionKey) {
-        if let Some(simulated) = attached(&mut self.instances, key)
-            && matches!(
-                simulated.phase,
-                ConnectionPhase::Online | ConnectionPhase::Offline
-            )
-        {
-            simulated.phase = ConnectionPhase::Draining;
-        }
-    }
-
     /// Closes an instance. Its unanswered frames become ambiguous.
     pub(crate) fn close(&mut self, key: SessionKey, now: ClockReading) -> Vec<TransportEvent> {
         let mut events = Vec::new();

@@ -82,6 +82,7 @@ impl InstanceState {
     fn on_event(&mut self, generation: u32, event: TransportEvent, source: Source, now: Timestamp) {
         match event {
             TransportEvent::Acked { wa_id, at } => {
+                self.session.on_acked(now);
                 let oldest = self.outbox.oldest_with(wa_id);
                 if let Some(id) = oldest.or_else(|| self.me.message_of(wa_id))
                     && (source == Source::Callback || !self.is_overtaken(id))
@@ -110,8 +111,7 @@ impl InstanceState {
                 };
                 if let Some(id) = node.wa_key.message_id(wa_id)
                     && !self.me.context.counted_reports.lock().is_confirmed(id)
-                    && let Some(rows) =
-                        notes.on_named(channel_id, id, now, node.is_known_upgraded())
+                    && let Some(rows) = notes.on_named(channel_id, id, now)
                 {
                     self.outcomes.add_channel_id(id, rows);
                 }

@@ -1,4 +1,5 @@
-//! Pacing state of an instance. A node that hands a shard over sends this state to the next owner.
+//! What a node that hands a shard over tells the next owner about each running instance: its
+//! pacing, and whether it awaits receipts.
 //!
 //! After a crash there is no such state. The first interval then counts from the last record in the
 //! log of the shard, or from the takeover if the former owner may have sent after that record.
@@ -9,32 +10,36 @@ use serde::{Deserialize, Serialize};
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::instance::pace::PacerHandover;
-use zajil_model::time::Mono;
+use zajil_model::time::{Mono, Timestamp};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceHandover {
     pub instance: InstanceId,
     pub pace: PacerHandover,
+    /// Until this time, the next owner connects the instance even if it has nothing to send.
+    pub receipts_until: Option<Timestamp>,
 }
 
 /// What this node knows about the former owners of its shards, for the actors that will start.
 #[derive(Debug, Default)]
 pub struct ReceivedHandovers(Mutex<FxHashMap<Shard, AcquiredShard>>);
 
-/// Where the pacing of the first actor of an instance continues.
+/// Where the first actor of an instance continues.
 #[derive(Clone, Copy, Debug)]
 pub struct ReceivedHandover {
     /// `None` if the former owner has crashed, or had no actor for the instance.
     pub(crate) pace: Option<PacerHandover>,
     /// When this node acquired the shard, or earlier. No former owner has sent since.
     pub(crate) at: Mono,
+    pub(crate) receipts_until: Option<Timestamp>,
 }
 
 #[derive(Debug)]
 struct AcquiredShard {
     epoch: Epoch,
     at: Mono,
-    paces: FxHashMap<InstanceId, PacerHandover>,
+    /// The states that no actor has taken yet.
+    handed: FxHashMap<InstanceId, InstanceHandover>,
     /// Instances that have had an actor in this epoch.
     started: FxHashSet<InstanceId>,
 }
@@ -46,7 +51,9 @@ impl ReceivedHandovers {
             let acquired = AcquiredShard {
                 epoch,
                 at,
-                paces: own.map(|handed| (handed.instance, handed.pace)).collect(),
+                handed: own
+                    .map(|handed| (handed.instance, handed.clone()))
+                    .collect(),
                 started: FxHashSet::default(),
             };
             self.0.lock().insert(shard, acquired);
@@ -58,9 +65,23 @@ impl ReceivedHandovers {
     pub fn take(&self, instance: InstanceId, epoch: Epoch) -> Option<ReceivedHandover> {
         let mut shards = self.0.lock();
         let shard = shards.get_mut(&instance.shard())?;
-        (shard.epoch == epoch && shard.started.insert(instance)).then(|| ReceivedHandover {
-            pace: shard.paces.remove(&instance),
+        if shard.epoch != epoch || !shard.started.insert(instance) {
+            return None;
+        }
+        let handed = shard.handed.remove(&instance);
+        Some(ReceivedHandover {
+            pace: handed.as_ref().map(|handed| handed.pace),
             at: shard.at,
+            receipts_until: handed.and_then(|handed| handed.receipts_until),
+        })
+    }
+
+    /// Returns the instances of a shard that await receipts, and have had no actor on this node.
+    pub(crate) fn awaiting_receipts(&self, shard: Shard, now: Timestamp) -> Vec<InstanceId> {
+        self.0.lock().get(&shard).map_or_default(|shard| {
+            let handed = shard.handed.values();
+            let awaiting = handed.filter(|handed| handed.receipts_until > Some(now));
+            awaiting.map(|handed| handed.instance).collect()
         })
     }
 

@@ -33,6 +33,8 @@ pub(super) struct Housekeeping {
     draining: bool,
     /// Callers that wait until nothing is in flight.
     awaiting_quiet: Vec<oneshot::Sender<InstanceHandover>>,
+    /// Callers that also wait until the session has ended.
+    awaiting_session_end: Vec<oneshot::Sender<()>>,
 }
 
 impl Housekeeping {
@@ -47,6 +49,7 @@ impl Housekeeping {
             counted_bytes: 0,
             draining: false,
             awaiting_quiet: Vec::new(),
+            awaiting_session_end: Vec::new(),
         }
     }
 
@@ -151,8 +154,17 @@ impl Housekeeping {
         self.awaiting_quiet.push(reply);
     }
 
+    /// Adds a caller that waits until nothing is in flight and the session has ended.
+    pub(super) fn await_session_end(&mut self, reply: oneshot::Sender<()>) {
+        self.awaiting_session_end.push(reply);
+    }
+
     pub(super) fn is_quiet_awaited(&self) -> bool {
-        !self.awaiting_quiet.is_empty()
+        !self.awaiting_quiet.is_empty() || !self.awaiting_session_end.is_empty()
+    }
+
+    pub(super) fn take_awaiting_session_end(&mut self) -> Vec<oneshot::Sender<()>> {
+        std::mem::take(&mut self.awaiting_session_end)
     }
 
     pub(super) fn take_awaiting_quiet(&mut self) -> Vec<oneshot::Sender<InstanceHandover>> {

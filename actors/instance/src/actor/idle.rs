@@ -78,7 +78,10 @@ impl InstanceState {
     }
 
     pub(super) fn is_drained(&self) -> bool {
-        self.housekeeping.is_draining() && self.outbox.is_quiet() && self.outcomes.is_empty()
+        self.housekeeping.is_draining()
+            && self.outbox.is_quiet()
+            && self.session.has_ended()
+            && self.outcomes.is_empty()
     }
 
     fn is_idle(&self) -> bool {
@@ -108,20 +111,27 @@ impl InstanceState {
         self.me.myself.stop(None);
     }
 
-    /// Completes a handover when no result of the store and no answer of the channel is
-    /// outstanding. Closes the session first, because the next owner opens one, and a channel
-    /// allows only one at a time.
-    pub(super) fn reply_if_quiet(&mut self) {
-        if !self.housekeeping.is_quiet_awaited() || !self.outbox.is_quiet() {
+    /// Closes the session of an actor that stops or hands over, when no result of the store and no
+    /// answer of the channel is outstanding. The next owner opens a session, and a channel allows
+    /// only one at a time. Receipts can arrive until the session has ended.
+    pub(super) fn close_if_quiet(&mut self) {
+        let is_leaving = self.housekeeping.is_quiet_awaited() || self.housekeeping.is_draining();
+        if !is_leaving || !self.outbox.is_quiet() {
             return;
         }
         self.session.close(&self.me);
-        let handed = InstanceHandover {
-            instance: self.me.id(),
-            pace: self.outbox.handover(self.me.mono()),
-        };
         for reply in self.housekeeping.take_awaiting_quiet() {
-            answer(reply, handed.clone());
+            let handed = InstanceHandover {
+                instance: self.me.id(),
+                pace: self.outbox.handover(self.me.mono()),
+                receipts_until: self.session.receipts_until,
+            };
+            answer(reply, handed);
+        }
+        if self.session.has_ended() {
+            for reply in self.housekeeping.take_awaiting_session_end() {
+                answer(reply, ());
+            }
         }
     }
 }

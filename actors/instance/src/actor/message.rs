@@ -64,6 +64,8 @@ pub enum InstanceMsg {
     MovedToMarketing(MovedToMarketing),
     /// Result of opening a transport, and the generation (number) of the transport.
     Opened(u32, Result<Arc<dyn Transport>, OpenError>),
+    /// A transport has stopped, and has reported its last event.
+    TransportStopped,
     /// A trial has shown that the hold of this scope has ended.
     TrialPassed(HoldScope),
     /// A trial has left, but it would have done so under the hold, too.
@@ -119,8 +121,9 @@ pub enum InstanceMsg {
     Figures(oneshot::Sender<InstanceFigures>),
     Obstacle(Box<GetObstacle>, oneshot::Sender<Option<WaitStatus>>),
     Waiting(Box<MessageRecord>, oneshot::Sender<Option<WaitStatus>>),
-    /// The shard is about to move to another node. Replies when nothing is in flight.
-    StopSending(oneshot::Sender<InstanceHandover>),
+    /// The shard is about to move to another node. Replies when nothing is in flight, and the
+    /// session has ended.
+    StopSending(oneshot::Sender<()>),
     /// The shard moves now. Replies when pending attempts are durable, without waiting for messages
     /// in flight.
     Handover(oneshot::Sender<InstanceHandover>),

@@ -29,8 +29,14 @@ pub(super) use device::LinkedDevice;
 /// reports its end or its renewal. It is shorter than the time from the end to a takeover.
 pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Time after an ack in which the next owner of an instance connects it only to get its receipts.
+/// They usually take seconds. Later ones arrive when the instance has its next message.
+const RECEIPTS_WITHIN: Duration = Duration::from_secs(60);
+
 #[derive(Debug)]
 pub(super) struct SessionManager {
+    /// Until when receipts are expected that arrive only over a session.
+    pub(super) receipts_until: Option<Timestamp>,
     opened: OpenTransport,
     /// Properties of the channel, as far as they are known.
     channel: Capabilities,
@@ -52,6 +58,8 @@ struct OpenTransport {
     is_opening: bool,
     /// Whether to open another transport after the one that is being opened.
     opens_again: bool,
+    /// Number of closed transports that may still report events.
+    stopping: u32,
 }
 
 impl SessionManager {
@@ -65,6 +73,7 @@ impl SessionManager {
         me.handle
             .update_status(|status| status.phone = status.phone.or(me.instance.phone));
         Self {
+            receipts_until: None,
             opened: OpenTransport::default(),
             channel: channel_of(me),
             device,
@@ -150,6 +159,17 @@ impl SessionManager {
 
     pub(super) const fn is_online(&self) -> bool {
         self.opened.online && self.opened.transport.is_some()
+    }
+
+    /// Whether no transport is left that could report an event.
+    pub(super) const fn has_ended(&self) -> bool {
+        self.opened.transport.is_none() && !self.opened.is_opening && self.opened.stopping == 0
+    }
+
+    pub(super) fn on_acked(&mut self, now: Timestamp) {
+        if self.channel.receipts_need_session {
+            self.receipts_until = Some(now + RECEIPTS_WITHIN);
+        }
     }
 
     /// Whether the transport is offline, and so may connect by itself at any time.

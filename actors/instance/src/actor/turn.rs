@@ -26,6 +26,10 @@ impl InstanceState {
             InstanceMsg::Opened(generation, result) => {
                 self.session.on_opened(&mut self.me, generation, result);
             }
+            InstanceMsg::TransportStopped => {
+                self.process_events();
+                self.session.on_stopped();
+            }
             InstanceMsg::WindowsRead(windows) => self.on_windows_read(windows),
             InstanceMsg::PlacesAnswered(count, answers) => self.on_places_answered(count, answers),
             InstanceMsg::PeopleCounted(usage) => self.on_people_counted(usage),
@@ -76,7 +80,7 @@ impl InstanceState {
             InstanceMsg::Waiting(record, reply) => {
                 requests::answer(reply, self.waiting_for(&record));
             }
-            InstanceMsg::StopSending(reply) => self.housekeeping.await_quiet(reply),
+            InstanceMsg::StopSending(reply) => self.housekeeping.await_session_end(reply),
             InstanceMsg::Handover(reply) => {
                 self.outbox.abandon_in_flight();
                 self.housekeeping.await_quiet(reply);

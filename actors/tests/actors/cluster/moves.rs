@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 use zajil_actors::directory::{NewKey, Permission};
 use zajil_actors::engine::dispatch::{ReadOwnedTotals, ReportEvents};
 use zajil_actors::key_quota::QuotaError;
 use zajil_actors::webhooks::NewEndpoint;
 use zajil_model::cluster::lease::NodeId;
+use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::webhooks::{Selection, WebhookFormat};
@@ -39,6 +41,67 @@ async fn two_nodes() -> (TestCluster, Arc<FaultyStore>, Arc<Instance>) {
 async fn hand_over(cluster: &TestCluster, node: u64) {
     let report = cluster.nodes[&node].cluster.drain(SECOND * 20).await;
     assert_eq!(report.dropped, 0);
+}
+
+/// Returns when the channel has acked the message.
+async fn send_one(cluster: &mut TestCluster, instance: &Arc<Instance>) -> MessageId {
+    let sent = cluster.send(1, instance, vec![text("+966501234567", "hello")]);
+    let id = sent.await.unwrap().first;
+    cluster.wait_for_status(id, Status::Sent).await;
+    id
+}
+
+/// Lets each receipt take twenty seconds.
+fn delay_receipts(cluster: &TestCluster) {
+    let late = json!({ "probability": 1, "min_ms": 20_000, "max_ms": 20_000 });
+    let script = json!({ "receipts": { "received": late, "read": late } });
+    cluster.whatsapp.set_script(script);
+}
+
+#[tokio::test(start_paused = true)]
+async fn handover_stores_a_receipt_that_is_on_its_way() {
+    let (mut cluster, _, instance) = two_nodes().await;
+    let id = send_one(&mut cluster, &instance).await;
+    let (wa_id, at) = (cluster.whatsapp.frames()[0].wa_id, cluster.clock.now());
+    let read = TransportEvent::Read { wa_id, at };
+    cluster.whatsapp.report_during_stop(read);
+
+    hand_over(&cluster, cluster.owner(&instance)).await;
+
+    cluster.wait_for_status(id, Status::Read).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn receipts_are_fetched_after_two_handovers() {
+    let mut cluster = TestCluster::new(3).await;
+    delay_receipts(&cluster);
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
+    let id = send_one(&mut cluster, &instance).await;
+
+    for _ in 0..2 {
+        hand_over(&cluster, cluster.owner(&instance)).await;
+        sleep(SECOND * 2).await;
+    }
+    cluster.wait_for_status(id, Status::Sent).await;
+    sleep(SECOND * 40).await;
+
+    cluster.wait_for_status(id, Status::Read).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_owner_does_not_connect_an_idle_number() {
+    let (mut cluster, _, instance) = two_nodes().await;
+    delay_receipts(&cluster);
+    send_one(&mut cluster, &instance).await;
+    sleep(SECOND * 70).await;
+    let (owner, next) = (cluster.owner(&instance), cluster.other(&instance));
+    assert_eq!(cluster.engine(owner).instances().running(), 1);
+
+    hand_over(&cluster, owner).await;
+    sleep(SECOND * 5).await;
+
+    assert_eq!(cluster.engine(next).instances().running(), 0);
 }
 
 #[tokio::test(start_paused = true)]

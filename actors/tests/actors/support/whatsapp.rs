@@ -60,6 +60,8 @@ struct Inside {
     poison: HashSet<Phone>,
     /// Whether the next session takes a second to open.
     delays_next_session: bool,
+    /// Events that the next session to stop reports only two seconds later.
+    last_events: Vec<TransportEvent>,
     hides_capabilities: bool,
     /// Whether every attempt ends at once without an outcome.
     is_gateway_down: bool,
@@ -160,6 +162,11 @@ impl WhatsApp {
     /// Delays the opening of the next session.
     pub(crate) fn delay_next_session(&self) {
         self.inside.lock().delays_next_session = true;
+    }
+
+    /// Lets an event be on its way when the next session stops, as over a slow connection.
+    pub(crate) fn report_during_stop(&self, event: TransportEvent) {
+        self.inside.lock().last_events.push(event);
     }
 
     /// Hides whether the channel detects repeated ids. A channel that has not connected yet does
@@ -293,6 +300,11 @@ impl Transport for Session {
     }
 
     async fn stop(&self, mode: StopMode) {
+        let events = std::mem::take(&mut self.whatsapp.inside.lock().last_events);
+        if !events.is_empty() {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            self.events.push(events).await.ok();
+        }
         self.simulated.stop(mode).await;
     }
 }

@@ -91,7 +91,9 @@ async fn handshake(address: &str) -> Result<Handshake, RemoteError> {
         match wire::read(&mut reader).await?.ok_or(RemoteError::Closed)? {
             SimulatorMessage::Welcome { idempotent, .. } => Ok((reader, writer, idempotent)),
             SimulatorMessage::Refused { reason } => Err(RemoteError::Refused(reason)),
-            SimulatorMessage::Events { .. } => Err(RemoteError::Refused("no greeting".to_owned())),
+            SimulatorMessage::Events { .. } | SimulatorMessage::Closed { .. } => {
+                Err(RemoteError::Refused("no greeting".to_owned()))
+            }
         }
     };
     tokio::time::timeout(CONNECT_TIMEOUT, exchange)
@@ -118,6 +120,10 @@ async fn read_events(
     loop {
         let by_instance = match wire::read(&mut reader).await {
             Ok(Some(SimulatorMessage::Events { by_instance })) => by_instance,
+            Ok(Some(SimulatorMessage::Closed { handle })) => {
+                remote.close(handle);
+                continue;
+            }
             Ok(Some(SimulatorMessage::Welcome { .. })) => continue,
             Ok(Some(SimulatorMessage::Refused { reason })) => {
                 return RemoteError::Refused(reason);

@@ -44,20 +44,34 @@ pub(super) enum PeerError {
 #[derive(Debug)]
 struct EventOutbox {
     /// `None` after the connection ended. Later batches are dropped with their permits.
-    batches: Mutex<Option<Vec<(u32, EventBatch)>>>,
+    unsent: Mutex<Option<Unsent>>,
     changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Unsent {
+    batches: Vec<(u32, EventBatch)>,
+    /// Handles whose close is confirmed after these batches.
+    closed: Vec<u32>,
 }
 
 impl EventOutbox {
     fn push(&self, handle: u32, batch: EventBatch) {
-        if let Some(batches) = &mut *self.batches.lock() {
-            batches.push((handle, batch));
+        if let Some(unsent) = &mut *self.unsent.lock() {
+            unsent.batches.push((handle, batch));
             self.changed.notify_one();
         }
     }
 
-    fn take(&self) -> Vec<(u32, EventBatch)> {
-        self.batches.lock().as_mut().map_or_default(mem::take)
+    fn confirm_close(&self, handle: u32) {
+        if let Some(unsent) = &mut *self.unsent.lock() {
+            unsent.closed.push(handle);
+            self.changed.notify_one();
+        }
+    }
+
+    fn take(&self) -> Unsent {
+        self.unsent.lock().as_mut().map_or_default(mem::take)
     }
 }
 
@@ -86,7 +100,7 @@ pub(super) async fn serve(
     };
     send(&mut writer, &welcome).await?;
     let outbox = Arc::new(EventOutbox {
-        batches: Mutex::new(Some(Vec::new())),
+        unsent: Mutex::new(Some(Unsent::default())),
         changed: Notify::new(),
     });
     let closing = CloseOnDrop(outbox.clone());
@@ -103,7 +117,7 @@ struct CloseOnDrop(Arc<EventOutbox>);
 
 impl Drop for CloseOnDrop {
     fn drop(&mut self) {
-        self.0.batches.lock().take();
+        self.0.unsent.lock().take();
     }
 }
 
@@ -151,7 +165,14 @@ async fn listen(
                     .submit(&frames, FrameSource::Remote)
                     .map_err(PeerError::Ledger)?;
             }
-            EngineMessage::Close { handle } => drop(instances.remove(&handle)),
+            EngineMessage::Close { handle, confirm } => {
+                if let Some(instance) = instances.remove(&handle)
+                    && confirm
+                {
+                    instance.close_and_flush().await;
+                    outbox.confirm_close(handle);
+                }
+            }
         }
     }
     Ok(())
@@ -161,8 +182,8 @@ async fn listen(
 async fn send_events(mut writer: OwnedWriteHalf, outbox: &EventOutbox) -> Result<(), PeerError> {
     let mut bytes = Vec::new();
     loop {
-        let batches = outbox.take();
-        if batches.is_empty() {
+        let Unsent { batches, closed } = outbox.take();
+        if batches.is_empty() && closed.is_empty() {
             outbox.changed.notified().await;
             continue;
         }
@@ -191,6 +212,9 @@ async fn send_events(mut writer: OwnedWriteHalf, outbox: &EventOutbox) -> Result
         }
         if !by_instance.is_empty() {
             wire::encode(&SimulatorMessage::Events { by_instance }, &mut bytes);
+        }
+        for handle in closed {
+            wire::encode(&SimulatorMessage::Closed { handle }, &mut bytes);
         }
         wire::write(&mut writer, &bytes).await?;
         bytes.clear();

@@ -105,12 +105,7 @@ impl World {
         };
         let script = simulated.script.clone();
         match event {
-            SimulatedEvent::Disconnect(index)
-                if matches!(
-                    simulated.phase,
-                    ConnectionPhase::Online | ConnectionPhase::Draining
-                ) =>
-            {
+            SimulatedEvent::Disconnect(index) if simulated.phase == ConnectionPhase::Online => {
                 // The instance may have been opened again with a script that has fewer rules.
                 let Some(rule) = script.disconnects.get(index) else {
                     return;

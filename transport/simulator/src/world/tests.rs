@@ -379,17 +379,6 @@ fn channel_can_report_failure_after_ack() {
 }
 
 #[test]
-fn draining_instance_accepts_no_frames_but_still_answers() {
-    let mut scene = Scene::of("{}");
-    scene.submit(0, &[frame(1)]);
-
-    scene.world.drain(scene.key);
-
-    assert_eq!(scene.submit(1, &[frame(2)]), 0);
-    assert_eq!(scene.until(10).take_events(), ["online", "acked 1"]);
-}
-
-#[test]
 fn unanswered_frames_are_bounded() {
     let frames: Vec<_> = (1..=10_000).map(frame).collect();
     let mut scene = Scene::of("{}");

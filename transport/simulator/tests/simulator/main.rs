@@ -240,6 +240,34 @@ async fn acked_frames_are_in_the_ledger() {
 }
 
 #[tokio::test]
+async fn stop_waits_for_the_receipts_that_are_on_their_way() {
+    let (_folder, path) = temporary_ledger();
+    let at_once = r#"{"probability": 1, "min_ms": 0, "max_ms": 0}"#;
+    let script = format!(
+        r#"{{"latency": {{"min_ms": 0, "max_ms": 0}},
+            "receipts": {{"received": {at_once}, "read": {at_once}}}}}"#
+    );
+    let server = TestServer::start("127.0.0.1:0", &path, &script).await;
+    let (factory, _tasks) = factory();
+    let mut instance = TestInstance::open(&factory, 5, server.settings()).await;
+    instance.online().await;
+
+    // The test has one thread, so the simulator reads the frames only after the stop has begun.
+    // Each submission gets its own batch of events, and they are more than a sink holds.
+    for number in 0..200 {
+        let sent = frames(InstanceId::new(5).unwrap(), number, 1);
+        assert!(instance.transport.submit(sent).is_empty());
+    }
+    instance.transport.stop(StopMode::Drain).await;
+
+    let events = Vec::from_iter(std::iter::from_fn(|| instance.events.try_recv().ok()));
+    let is_read = |event: &&TransportEvent| matches!(event, TransportEvent::Read { .. });
+    let read = events.iter().filter(is_read).count();
+    assert_eq!((read, events.len()), (200, 600));
+    server.end().await;
+}
+
+#[tokio::test]
 async fn engine_reconnects_to_restarted_simulator() {
     let (_folder, path) = temporary_ledger();
     let silent = r#"{"missing_acks": {"probability": 1}, "receipts": null}"#;

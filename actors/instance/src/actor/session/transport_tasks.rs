@@ -67,21 +67,31 @@ impl SessionManager {
     }
 
     pub(super) fn spawn_stop(
-        &self,
+        &mut self,
         me: &ActorContext,
         transport: Arc<dyn Transport>,
         mode: StopMode,
     ) {
-        let stop = async move { transport.stop(mode).await };
+        self.opened.stopping += 1;
+        let send = me.sender();
+        let stop = async move {
+            let stopped = async move { transport.stop(mode).await };
+            tokio::time::timeout(STOP_TIMEOUT, stopped).await.ok();
+            send(InstanceMsg::TransportStopped);
+        };
         if self.device.is_none() {
             me.context.node.tasks.spawn(stop);
             return;
         }
         let (devices, id) = (me.context.devices.clone(), me.id());
         me.context.devices.in_turn(id, async move {
-            tokio::time::timeout(STOP_TIMEOUT, stop).await.ok();
+            stop.await;
             devices.close(id).await;
         });
+    }
+
+    pub(in crate::actor) const fn on_stopped(&mut self) {
+        self.opened.stopping -= 1;
     }
 }
 

@@ -77,6 +77,8 @@ VARIABLE_PARTS = [
         # Phone numbers must match. Those of the manual have at most 12 digits.
         (r"\d{13,}", "ID"),
         (r"[\d.]+ a second", "RATE"),
+        # From 13 April 2027, Zajil sends marketing by the route that Meta bills under this name.
+        (r"marketing_lite", "marketing"),
         # The width of a column depends on the times in it.
         (r" +", " "),
     ]
@@ -111,8 +113,8 @@ class Result:
 class Shell:
     """One bash process, which keeps variables and background jobs from one block to the next.
 
-    The shell prints to a pseudo-terminal, because the program uses other titles for a pipe, and the
-    manual shows what a reader sees.
+    The shell prints to a pseudo-terminal, because the manual shows what a reader sees, such as
+    the secrets of a first start.
     """
 
     commands: IO[str]
@@ -250,6 +252,8 @@ def open_shell(program: Path) -> Iterator[Shell]:
             "ZAJIL__API__LISTEN": f"127.0.0.1:{ports[API_PORT]}",
             "ZAJIL__OPERATIONS__LISTEN": f"127.0.0.1:{ports[OPERATIONS_PORT]}",
             "ZAJIL__STORAGE__ZERO_FILL": "false",
+            # With a real version, the check of a number would fail from three months before its end.
+            "ZAJIL__CLOUD__API_VERSION": "v99.0",
         }
         terminal, shell_side = os.openpty()
         stack.callback(os.close, terminal)

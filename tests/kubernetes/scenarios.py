@@ -83,7 +83,7 @@ class Scenarios(unittest.TestCase):
         self.await_cluster("three nodes started at once, before their name existed")
         self.create_account(NUMBERS)
         batch = self.zajil(
-            f"batch send - --channel-template hello_world --rate {RATE} --no-follow"
+            f"batch send - --template hello_world --rate {RATE} --no-follow"
             f" --instance {' '.join(NUMBERS)}",
             stdin="\n".join(["recipient", *ROWS]),
         )["id"]
@@ -172,8 +172,8 @@ class Scenarios(unittest.TestCase):
         return int(self.zajil(f"batch show {batch}")["by_status"].get("read", 0))
 
     def create_account(self, numbers: list[str]) -> None:
-        self.zajil("account create --name shop")
-        self.key = self.zajil("key create --name shop --limit 1000000")["key"]
+        self.zajil("account create shop")
+        self.key = self.zajil("key create shop --limit 1000000")["key"]
         # From outside, through the service, with the token of the secret.
         token = (self.folder / "keys/shared/operator.token").read_text()
         secrets = ("access_token", "app_secret", "verify_token")

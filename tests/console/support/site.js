@@ -146,7 +146,7 @@ export class Site {
       ],
     }));
     await site.#startMembers([]);
-    await site.command("account", "create", "--name", "Shop");
+    await site.command("account", "create", "Shop");
     site.login = { email: "sara@example.com", password: "a long password" };
     await site.api("POST", "/users", { ...site.login, role: "admin" });
     await site.command("user", "set", site.login.email, "--operator", "true");
@@ -165,6 +165,8 @@ export class Site {
       "webhooks.allow_networks=127.0.0.1",
       `api.public_url=${this.url}`,
       `cloud.base_url=${this.graphUrl}`,
+      // With a real version, the check of a number would fail from three months before its end.
+      "cloud.api_version=v99.0",
       ...settings,
     ];
     const words = ["serve", "--data-dir", folder, ...all.flatMap((it) => ["--set", it])];
@@ -291,11 +293,12 @@ export class Site {
   }
 
   /** Connects the number `shop` to the simulator. */
-  async addShop(settings = META.settings) {
+  async addShop() {
     const shop = await this.api("POST", "/instances", {
       instance_name: "shop",
       transport: "cloud",
-      transport_settings: settings,
+      // Without this option, the route of marketing and its price category depend on today's date.
+      transport_settings: { ...META.settings, marketing_messages: "false" },
       secrets: META.secrets,
     });
     await this.api("POST", "/channel-templates/sync", { instance: "shop" });

@@ -48,7 +48,7 @@ impl Watched {
             format!("phone\n{}", rows.join("\n")),
         )?;
         let send = format!(
-            "batch send list.csv --instance cloud-{number} --channel-template autumn_offer \
+            "batch send list.csv --instance cloud-{number} --template autumn_offer \
              --parameter 1=Sara --parameter 2=20 --no-follow --json"
         );
         let batch: Value = serde_json::from_str(&self.scenario.run_command(&send, options).await?)?;

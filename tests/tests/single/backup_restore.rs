@@ -20,7 +20,7 @@ use zajil_tests::scenario::ScenarioBuilder;
 use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
-const DRAFT: &str = "--draft --instance cloud-0 --channel-template appointment \
+const DRAFT: &str = "--draft --instance cloud-0 --template appointment \
                      --parameter=1=Noura --parameter=2=Monday";
 
 /// Scenario whose node was backed up under load, and then killed.

@@ -33,7 +33,7 @@ async fn restore_by_the_runbook(carry_over: &str) -> Result<()> {
     for to in [STOPS, ERASED, STAYS, STAYS] {
         scenario
             .run_command(
-                "message send --instance cloud-0 --channel-template appointment",
+                "message send --instance cloud-0 --template appointment",
                 &["--parameter=1=Noura", "--parameter=2=Monday", to],
             )
             .await?;

@@ -40,9 +40,10 @@ async fn budget_holds_only_strangers_until_it_is_raised() -> Result<()> {
 
     let id = linked.instance.to_string();
     let raise = [
-        "instance",
-        "options",
+        "number",
+        "update",
         &id,
+        "--option",
         "first_contacts_per_day=2",
         "--data-dir",
         "data",

@@ -10,13 +10,8 @@ use crate::{files, repository};
 
 const OLD_WORDS: [&str; 4] = ["instance", "instances", "batch", "batches"];
 
-/// Two released titles that only a pipe gets, and a setting of Cassandra.
-const EXCEPTIONS: [&str; 4] = [
-    "first batch",
-    "skips batch statuses",
-    "commitlog_sync: batch",
-    "{SYNC} to batch",
-];
+/// A setting of Cassandra.
+const EXCEPTIONS: [&str; 2] = ["commitlog_sync: batch", "{SYNC} to batch"];
 
 /// Code whose texts name a table. Some of these names are part of stored keys.
 const TABLES: [&str; 3] = ["Table::", "Kept::", "corrupt("];

@@ -29,7 +29,7 @@ impl Shop {
         let rows = Vec::from_iter((0..CAMPAIGN_ROWS).map(|row| format!("+96655{row:07}")));
         let list = self.scenario.folder.path().join("list.csv");
         std::fs::write(list, format!("phone\n{}", rows.join("\n")))?;
-        let send = "batch send list.csv --instance cloud-0 --channel-template autumn_offer \
+        let send = "batch send list.csv --instance cloud-0 --template autumn_offer \
                     --parameter 1=Sara --parameter 2=20 --no-follow";
         self.scenario.run_command(send, &[]).await.map(drop)
     }

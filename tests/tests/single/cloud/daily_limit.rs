@@ -30,7 +30,7 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
     std::fs::write(scenario.folder.path().join("list.csv"), &list)?;
 
     let dry_run = "batch send list.csv --instance cloud-0 --dry-run --json \
-                   --channel-template appointment --parameter 1=Noura --parameter 2=Monday";
+                   --template appointment --parameter 1=Noura --parameter 2=Monday";
     let preview: Value = serde_json::from_str(&scenario.run_command(dry_run, &[]).await?)?;
     let new = json!({ "name": "autumn", "instance": scenario.instance,
         "channel_template": appointment_template() });

@@ -87,7 +87,7 @@ async fn running_campaign_waits_until_the_edit_is_accepted() -> Result<()> {
     let sent_before = shown_count(&scenario);
     edit(&scenario, REWORDED, "APPROVED").await;
     scenario
-        .run_command("template channel list --number cloud-0 --sync", &[])
+        .run_command("template sync --number cloud-0", &[])
         .await?;
 
     assert_eq!(paused["pause"]["rule"], "template_edited");
@@ -291,7 +291,7 @@ async fn request_without_language_keeps_its_language() -> Result<()> {
 
     let review = json!({ "name": "login_code", "language": "en_US", "status": "PENDING" });
     change(&scenario, review).await;
-    let sync = "template channel list --number cloud-0 --sync";
+    let sync = "template sync --number cloud-0";
     scenario.run_command(sync, &[]).await?;
     let refused = scenario.send_template(&phone_number(1), &login).await;
     let text = refused.expect_status(422).text();

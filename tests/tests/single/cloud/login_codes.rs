@@ -118,7 +118,7 @@ async fn direct_send_lives_as_long_as_at_meta() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn edit_changes_only_the_time_to_live_of_codes() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
-    let edit = "template channel edit login_code --instance cloud-0 --delivery-ttl";
+    let edit = "template edit login_code --instance cloud-0 --delivery-ttl";
 
     let too_long = scenario.run_command(edit, &["901"]).await.unwrap_err();
     scenario.run_command(edit, &["300"]).await?;
@@ -135,7 +135,7 @@ async fn edit_changes_only_the_time_to_live_of_codes() -> Result<()> {
         .find(|template| template["name"] == "login_code")
         .unwrap();
     assert_eq!(edited["message_send_ttl_seconds"], 300);
-    let sync = "template channel --instance cloud-0 --sync";
+    let sync = "template sync --number cloud-0";
     scenario.run_command(sync, &[]).await?;
     let sent = scenario.send_template(&phone_number(1), &code()).await;
     assert_eq!(

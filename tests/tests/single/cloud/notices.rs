@@ -131,7 +131,7 @@ async fn higher_price_pauses_a_batch_once() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn verdicts_reach_the_feed_with_their_explanation() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
-    let show = "template channel show autumn_offer --instance cloud-0";
+    let show = "template show autumn_offer --instance cloud-0";
     assert_prints(&scenario, show, "approved").await;
     let info = json!({ "reason": "Two variables touch.", "recommendation": "Add a word." });
     let explanation = "Two variables touch. Add a word.";
@@ -213,7 +213,7 @@ async fn fields_and_named_link_of_a_template_reach_meta() -> Result<()> {
         "edit parcel --delivery-ttl -1",
     ] {
         scenario
-            .run_command(&format!("template channel {words} --instance cloud-0"), &[])
+            .run_command(&format!("template {words} --instance cloud-0"), &[])
             .await?;
     }
 
@@ -250,7 +250,10 @@ async fn fields_and_named_link_of_a_template_reach_meta() -> Result<()> {
 async fn only_the_marketing_api_may_still_be_syncing() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     scenario
-        .run_command("instance options cloud-0 marketing_messages=true", &[])
+        .run_command(
+            "number update cloud-0 --option marketing_messages=true",
+            &[],
+        )
         .await?;
     let faults = json!([{ "fault": { "error": { "code": 131_009 } }, "probability": 1 }]);
     scenario.cloud_api.set_faults(faults).await;

@@ -22,15 +22,16 @@ async fn replies_and_cost_are_shown_and_survive_a_restart() -> Result<()> {
         format!("phone\n{}", PEOPLE.join("\n")),
     )?;
     for command in [
-        "account set --currency usd --price marketing:SA=0.0455",
-        "account set --price marketing:eg=0.1 --hours sun-sat00:00-24:00 --rate 20/s",
+        "price set marketing:SA=0.0455 --currency usd",
+        "price set marketing:eg=0.1",
+        "account set --hours sun-sat00:00-24:00 --rate 20/s",
         "contact group create Regulars",
         "contact import list.csv --group regulars",
     ] {
         scenario.run_command(command, &[]).await?;
     }
     let send = "batch send --group Regulars --instance cloud-0 --draft --json \
-                --channel-template new_catalogue --parameter header=https://shop.example/a.jpg";
+                --template new_catalogue --parameter header=https://shop.example/a.jpg";
     let id =
         serde_json::from_str::<Value>(&scenario.run_command(send, &[]).await?)?["id"].to_string();
     scenario
@@ -104,7 +105,7 @@ async fn replies_and_cost_are_shown_and_survive_a_restart() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn reported_amounts_and_single_messages_count_in_the_totals() -> Result<()> {
     let mut scenario = CloudScenario::start_default().await?;
-    let prices = "account set --currency sar --price marketing=0.25 --price utility=0.04";
+    let prices = "price set marketing=0.25 utility=0.04 --currency sar";
     scenario.run_command(prices, &[]).await?;
     let listed = deliver_single(&scenario).await;
     let script = json!({
@@ -122,7 +123,7 @@ async fn reported_amounts_and_single_messages_count_in_the_totals() -> Result<()
     let list = format!("phone\n{}", PEOPLE.join("\n"));
     std::fs::write(scenario.folder.path().join("list.csv"), list)?;
     let send = "batch send list.csv --instance cloud-0 --draft --json \
-                --channel-template new_catalogue --parameter header=https://shop.example/a.jpg";
+                --template new_catalogue --parameter header=https://shop.example/a.jpg";
     let batch: Value = serde_json::from_str(&scenario.run_command(send, &[]).await?)?;
     let batch = batch["id"].to_string();
     scenario.run_command("batch start", &[&batch]).await?;

@@ -15,10 +15,7 @@ use zajil_tests::{eventually, until};
 
 use crate::cloud::templates::{await_stored, change, send};
 
-const USE_OPTION: &str = "instance options cloud-0 marketing_messages=true";
-
-/// Without the option, the first route depends on the date.
-const OLD_ROUTE_FIRST: &str = "instance options cloud-0 marketing_messages=false";
+const USE_OPTION: &str = "number update cloud-0 --option marketing_messages=true";
 
 pub(crate) async fn set_up(scenario: &CloudScenario, setup: Value) {
     let cloud_api = &scenario.cloud_api;
@@ -29,7 +26,6 @@ async fn start(setup: Value) -> Result<CloudScenario> {
     let script = json!({ "record_bodies": true });
     let scenario = CloudScenarioBuilder::new().script(script).start().await?;
     set_up(&scenario, setup).await;
-    scenario.run_command(OLD_ROUTE_FIRST, &[]).await?;
     Ok(scenario)
 }
 
@@ -49,7 +45,6 @@ async fn campaign_follows_an_account_that_closes_the_old_route() -> Result<()> {
     let script = json!({ "limits": { "per_second": 1_000 } });
     let builder = CloudScenarioBuilder::new().pace(Pace::new(150.0, 15));
     let scenario = builder.script(script).start().await?;
-    scenario.run_command(OLD_ROUTE_FIRST, &[]).await?;
     let (customer, cloud_api) = (&scenario.customer, &scenario.cloud_api);
     let batch = json!({ "name": "b", "instance": scenario.instance, "channel_template": offer() });
     let batch = customer.create_batch(&batch).await;
@@ -155,11 +150,11 @@ async fn message_waits_until_the_account_has_joined() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn maximum_price_reaches_meta_and_chooses_the_route() -> Result<()> {
     let scenario = start(json!({})).await?;
-    let create = "template channel create capped --number cloud-0 --language en_US \
+    let create = "template create capped --number cloud-0 --language en_US \
                   --category marketing --max-price 2500 --body";
     scenario.run_command(create, &["Our sale begins."]).await?;
     await_stored(&scenario, "capped", "max_price", json!(2_500)).await;
-    let edit = "template channel edit capped --number cloud-0 --max-price 3000";
+    let edit = "template edit capped --number cloud-0 --max-price 3000";
     scenario.run_command(edit, &[]).await?;
 
     let (template, customer) = (json!({ "name": "capped" }), &scenario.customer);
@@ -234,7 +229,7 @@ async fn gif_needs_no_option() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn messaging_account_of_a_number_is_in_every_message() -> Result<()> {
     let scenario = start(json!({ "messaging_accounts": ["71", "72"] })).await?;
-    let option = "instance options cloud-0 messaging_account_id=72";
+    let option = "number update cloud-0 --option messaging_account_id=72";
     scenario.run_command(option, &[]).await?;
 
     send(&scenario, &offer(), Status::Read).await;

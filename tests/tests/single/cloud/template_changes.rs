@@ -17,9 +17,9 @@ use crate::cloud::templates::{PNG, await_stored, change, send, upload};
 
 const CREATE: &str = "create sale --language en_US --category marketing";
 
-/// Runs a subcommand of `zajil template channel`, whose output or error must contain `expected`.
+/// Runs a subcommand of `zajil template`, whose output or error must contain `expected`.
 async fn run(scenario: &CloudScenario, words: &str, texts: &[&str], expected: &str) {
-    let words = format!("template channel {words} --instance cloud-0");
+    let words = format!("template {words} --instance cloud-0");
     let output = scenario.run_command(&words, texts).await;
     let output = output.unwrap_or_else(|error| error.to_string());
     assert!(output.contains(expected), "{output}");
@@ -175,7 +175,7 @@ async fn batch_sends_a_limited_time_offer_with_a_stored_file() -> Result<()> {
     let options = ["--components", "parts.json", "--example", "1=Sara"];
     run(&scenario, CREATE, &options, "approved").await;
 
-    let send = "batch send list.csv --instance cloud-0 --channel-template sale --no-follow";
+    let send = "batch send list.csv --instance cloud-0 --template sale --no-follow";
     let options = ["--components", "values.json", "--media", &file.to_string()];
     scenario.run_command(send, &options).await?;
 
@@ -210,10 +210,10 @@ async fn edit_keeps_the_parts_that_it_does_not_name() -> Result<()> {
     )
     .await;
 
-    let shown = "header        (image)\n\
-                 text          Hello {{name}}.\n\
-                 buttons       Yes | No | Call=+966501234567\n\
-                 stop buttons  \"No\" stops all (declared)\n";
+    let shown = "header           (image)\n\
+                 text             Hello {{name}}.\n\
+                 buttons          Yes | No | Call=+966501234567\n\
+                 opt-out buttons  \"No\" stops all (declared)\n";
     run(
         &scenario,
         "edit sale --no-footer",
@@ -232,7 +232,7 @@ async fn tap_opts_out_only_in_the_template_that_declares_it() -> Result<()> {
             &scenario,
             &CREATE.replace("sale", name),
             &["--body", name, "--button", "No"],
-            "stop buttons  none",
+            "opt-out buttons  none",
         )
         .await;
     }

@@ -221,7 +221,7 @@ async fn only_api_keys_read_a_code() -> Result<()> {
     }
 
     for named in ["login_code --language en_US", "appointment --language ar"] {
-        let delete = format!("template channel delete {named} --instance cloud-0");
+        let delete = format!("template delete {named} --instance cloud-0");
         scenario.run_command(&delete, &[]).await?;
     }
     let number = format!("/instances/{}", scenario.instance);

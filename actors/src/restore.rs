@@ -8,7 +8,6 @@
 //! the engine [stores](crate::engine::Engine::carry_over) them.
 
 mod contacts;
-mod earlier;
 mod messages;
 mod old_store;
 mod release;

@@ -28,8 +28,8 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, Query, RawPathParams, Request};
 use http::request::Parts;
 use parking_lot::Mutex;
-use zajil_contract::route::{BodyRoute, FromPath, FromQuery, Route, RouteInfo};
-use zajil_contract::validate::{ValidationReport, parameters};
+use zajil_contract::route::{BodyKind, BodyRoute, FromPath, FromQuery, Route, RouteInfo};
+use zajil_contract::validate::{ValidationReport, parameters, timed_body, unread_parameters};
 use zajil_model::problem;
 
 use crate::auth::{Admitted, Caller};
@@ -81,7 +81,7 @@ impl<R: Route, C> Call<R, C> {
         let Some(id) = R::Id::from_path(segments) else {
             return Err(ApiError::NOT_FOUND);
         };
-        let query = read_query(head)?;
+        let query = read_query(R::INFO, head)?;
         Ok(|context| Self { id, query, context })
     }
 }
@@ -103,13 +103,23 @@ impl<C> Context<C> {
         let segments = path_segments(route, &mut head).await;
         let parsed = parse(&segments, &head)?;
         let context = Self {
-            body: RequestBody::receive(&caller, &head, body, route.body).await,
+            body: RequestBody::receive(&caller, &head, body, route).await,
             success: Mutex::new(Success::of(route)),
             route,
             caller,
             head,
         };
+        context.check_undeclared_body()?;
         Ok((context, parsed))
+    }
+
+    /// A route without a body ignores one, unless that could mean another time of sending.
+    fn check_undeclared_body(&self) -> Answer<()> {
+        if self.route.body == BodyKind::Unread && self.route.timing.is_some() {
+            let ((), report) = timed_body(self.json_bytes()?, self.route.timing, |_| ())?;
+            report.into_warnings()?;
+        }
+        Ok(())
     }
 }
 
@@ -163,13 +173,22 @@ async fn path_segments(route: &RouteInfo, head: &mut Parts) -> Vec<String> {
     segments.map(|(_, text)| text.to_owned()).collect()
 }
 
-fn read_query<Q: FromQuery>(head: &Parts) -> Answer<Q> {
+fn read_query<Q: FromQuery>(route: &RouteInfo, head: &Parts) -> Answer<Q> {
     let pairs = if Q::IS_IGNORED {
+        check_undeclared_query(route, head)?;
         Vec::new()
     } else {
         query_pairs(head)?
     };
     Ok(parameters(pairs, Q::read)?)
+}
+
+/// A route without parameters ignores its query, unless that could mean another time of sending.
+fn check_undeclared_query(route: &RouteInfo, head: &Parts) -> Answer<()> {
+    match route.timing.filter(|_| head.uri.query().is_some()) {
+        Some(timing) => Ok(unread_parameters(&query_pairs(head)?, timing)?),
+        None => Ok(()),
+    }
 }
 
 fn query_pairs(head: &Parts) -> Answer<Vec<(String, String)>> {

@@ -31,8 +31,8 @@ pub(crate) async fn cost_of(
     show_cost(&Bill::new(days, prices_of(api, account).await.as_ref()))
 }
 
-/// Where version 0.6 has counted charges, they lack their days. Then all have the prices of the day
-/// on which the batch was created.
+/// If some charges were stored without their days, all have the prices of the day on which the
+/// batch was created.
 pub(crate) async fn cost_of_batch(
     api: &ApiState,
     record: &BatchRecord,

@@ -42,7 +42,6 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(proof::record_answers)
         .serve(proof::run_probe)
         .serve(pacing::get_pacing)
-        .serve(pacing::set_pacing)
         .serve(list_instances)
         .serve(get_instance)
         .serve(get_instance_status)

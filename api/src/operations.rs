@@ -132,8 +132,6 @@ pub(crate) fn commands() -> Router<OpsState> {
         .serve(restore::note_source)
         .serve(restore::carry_over)
         .serve(restore::carry_over_part)
-        .serve(restore::waiting)
-        .serve(restore::carry_over_outcomes)
         .serve(restore::confirm)
         .serve(restore::release)
         .serve(log_level::show)
@@ -184,10 +182,7 @@ async fn callbackz(call: &OpsCall<Callbackz>) -> Answer<Nothing> {
 }
 
 async fn cluster(call: &OpsCall<GetClusterReport>) -> Answer<ClusterReport> {
-    Ok(ClusterReport {
-        upgrade_awaits: status::upgrade_awaits(&call.engine).await,
-        ..status::report(&call.engine, call.state.is_draining())
-    })
+    Ok(status::report(&call.engine, call.state.is_draining()))
 }
 
 async fn drain(call: &OpsCall<Drain>) -> Answer<Nothing> {

@@ -5,11 +5,9 @@ use std::sync::LazyLock;
 use axum::routing::get;
 use zajil_contract::openapi;
 use zajil_contract::route::RouteInfo;
-use zajil_model::problem;
 
 use crate::access::{audit, keys, users};
-use crate::call::router::Router;
-use crate::edge::error::ApiError;
+use crate::call::router::{Router, method_not_allowed};
 use crate::linked_phones;
 use crate::managed_accounts;
 use crate::messages::saved_texts;
@@ -76,13 +74,12 @@ pub fn integration_router(state: ApiState) -> Middleware {
         let serve = move |url| async move { respond(&url, &DOCUMENTS[index]) };
         router = router.route(path, get(serve));
     }
-    let router =
-        router.method_not_allowed_fallback(async || ApiError::from(problem::method_not_allowed()));
+    let router = router.method_not_allowed_fallback(method_not_allowed);
     Middleware::new(state.clone(), table, router.with_state(state))
 }
 
 /// Generating these takes longer than the rest of a start, and most nodes are never asked for them.
-static DOCUMENTS: LazyLock<[String; 3]> =
+static DOCUMENTS: LazyLock<[String; 2]> =
     LazyLock::new(|| openapi::documents(&features().routes(), &ApiExamples));
 
 fn features() -> Router<ApiState> {

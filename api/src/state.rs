@@ -11,9 +11,9 @@ use zajil_actors::callbacks::STORE_TIMEOUT;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
-use zajil_contract::overview::{Overview, PeriodFigures, RecentFigures};
+use zajil_contract::overview::{Overview, RecentFigures};
 use zajil_model::id::AccountId;
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
 use crate::edge::error::ApiError;
@@ -53,7 +53,6 @@ pub struct ApiStateInner {
     pub(crate) callbacks: Semaphore,
     pub(crate) refused_callbacks: Arc<RequestLimit>,
     pub(crate) overviews: ReadCache<(AccountId, OverviewOptions), Arc<Overview>, ApiError>,
-    pub(crate) periods: ReadCache<(AccountId, Day), Counted<PeriodFigures>, ApiError>,
     pub(crate) recent_figures:
         ReadCache<(AccountId, Option<bool>), Counted<RecentFigures>, ApiError>,
     pub(crate) troubled_accounts: ReadCache<(), Arc<BTreeSet<AccountId>>, ApiError>,
@@ -65,7 +64,6 @@ impl ApiState {
     pub fn new(engine: Engine, config: ApiConfig) -> Self {
         Self(Arc::new(ApiStateInner {
             overviews: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
-            periods: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
             recent_figures: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
             troubled_accounts: engine.read_cache(1, Lifetime::SETTINGS),
             engine,

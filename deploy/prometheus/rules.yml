@@ -153,12 +153,12 @@ groups:
 
       # Restrictions of a single template or recipient are common. Those with the scopes below stop
       # whole batches.
-      # A blocked number has its own alert. Nodes of 0.7 lack the second metric.
+      # A blocked number has its own alert.
       - alert: ZajilSendingRestricted
         expr: |
           sum by (scope) (
             zajil_instances_restricted{scope=~"account|instance|first_contacts|marketing"}
-            - (zajil_instances_restricted_by_block or 0 * zajil_instances_restricted)
+            - zajil_instances_restricted_by_block
           ) > 0
         for: 2m
         labels: { severity: ticket }

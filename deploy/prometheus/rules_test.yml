@@ -325,6 +325,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'zajil_instances_restricted{scope="marketing",instance="a"}', values: 0x5 2x30 }
+      - { series: 'zajil_instances_restricted_by_block{scope="marketing",instance="a"}', values: 0x35 }
     alert_rule_test:
       - eval_time: 10m
         alertname: ZajilSendingRestricted
@@ -347,6 +348,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'zajil_instances_restricted{scope="template",instance="a"}', values: 1x30 }
+      - { series: 'zajil_instances_restricted_by_block{scope="template",instance="a"}', values: 0x30 }
     alert_rule_test:
       - { eval_time: 20m, alertname: ZajilSendingRestricted, exp_alerts: [] }
 

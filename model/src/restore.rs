@@ -42,8 +42,8 @@ pub struct Doubt {
     pub resumes: bool,
     /// Whether only an import has raised the doubt.
     pub is_imported: bool,
-    /// Whether a retry has sent rows that the store lacks. Only a carry-over of version 0.4, which
-    /// does not bring later batches, sets this.
+    /// Whether a retry has sent rows that the store lacks. Only [earlier] carry-overs, which did not
+    /// bring later batches, have stored this.
     pub is_retried: bool,
 }
 
@@ -84,9 +84,6 @@ pub struct CarriedOver {
     pub lost: usize,
     /// The batches of the lost messages.
     pub lost_from: BTreeSet<BatchId>,
-    /// For each batch in a request of [version 0.4](earlier), the rows that the backup lacks.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub lost_rows: Vec<u64>,
 }
 
 impl CarriedOver {

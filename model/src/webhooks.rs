@@ -9,7 +9,6 @@ mod concurrency;
 mod delivery;
 mod delivery_queue;
 mod disabled_reason;
-mod earlier;
 mod event_kind;
 mod feed_part;
 mod feed_window;

@@ -228,9 +228,10 @@ impl Operator {
     /// # Panics
     /// The node refuses the request.
     pub async fn set_pace(&self, account: u64, instance: u64, pace: Pace) {
-        let path = format!("/instances/{instance}/pacing");
+        let path = format!("/instances/{instance}");
+        let change = json!({ "pacing": pacing(pace) });
         let response = self
-            .dashboard(account, Method::PUT, &path, Some(pacing(pace)))
+            .dashboard(account, Method::PATCH, &path, Some(change))
             .await;
         response.expect_status(200);
     }

@@ -16,8 +16,6 @@ use super::command::JOB_TIMEOUT;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
 use zajil_model::batch::machine::Event;
 
-mod earlier;
-
 /// The time of the restore for which the first start has prepared the store.
 pub const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
     Table::Meta,
@@ -90,11 +88,6 @@ impl Batches {
     pub async fn record_by_id(&self, id: BatchId) -> Result<BatchRecord, BatchError> {
         let account = store::ACCOUNTS.row(id, ()).get(self.store()).await?;
         self.record(account.ok_or(BatchError::NotFound)?, id).await
-    }
-
-    async fn stored_rows(&self, id: BatchId) -> Result<u64, StoreError> {
-        let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
-        Ok(progress.unwrap_or_default().accepted)
     }
 
     #[boxed]

@@ -27,7 +27,7 @@ impl Unsettled {
         Self(Self::STATUSES.map(list).into())
     }
 
-    pub fn list(instance: InstanceId, batch: Option<BatchId>, status: Status) -> ListRequest {
+    fn list(instance: InstanceId, batch: Option<BatchId>, status: Status) -> ListRequest {
         let filter = ListFilter {
             instances: vec![instance],
             status: Some(status),

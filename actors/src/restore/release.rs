@@ -197,7 +197,7 @@ impl Restore {
     }
 
     /// If these messages do not leave again, they end as `unknown`. No retry takes them.
-    pub(super) async fn mark_doubtful(
+    async fn mark_doubtful(
         &self,
         instance: InstanceId,
         records: &[MessageRecord],

@@ -86,14 +86,6 @@ impl EndpointContext {
         let oldest = page.events.iter().map(FeedEvent::at).min();
         let mut events = Vec::with_capacity(total);
         for event in page.events {
-            // A refused start is posted under two types, because receivers that were written for
-            // version 0.5 expect it as `batch.progress`.
-            if matches!(&event, FeedEvent::Account(_, AccountEvent::Batch(report)) if report.is_refused())
-                && record.wants_kind(EventKind::BatchNotStarted, &event)
-                && filter(&event)
-            {
-                events.push((EventKind::BatchNotStarted, event.clone()));
-            }
             let kind = selected_kind(record, &event).filter(|_| filter(&event));
             events.extend(kind.map(|kind| (kind, event)));
         }

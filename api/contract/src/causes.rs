@@ -57,13 +57,8 @@ impl Cause {
 
     /// Returns one cause for each warning of a response that has these `causes`.
     ///
-    /// Some responses of 0.4, and all of earlier versions, have none. Their warnings are recognised
-    /// by their sentences. Warnings beyond the limit of causes get the code `other`.
+    /// Warnings beyond the limit of causes get the code `other`.
     pub fn of_received_warnings(warnings: &[String], mut causes: Vec<Self>) -> Vec<Self> {
-        if causes.is_empty() {
-            let recognise = |sentence| Self::from(&Problem::received(sentence, None));
-            return warnings.iter().map(recognise).collect();
-        }
         let further = warnings.iter().skip(causes.len());
         causes.extend(further.map(|sentence| Self {
             code: code::OTHER.to_owned(),

@@ -31,7 +31,6 @@ pub const HIDDEN_ROWS: &[(&str, IncludesHiddenRows)] = &[
 
 /// Progress of a campaign after an upload. The counts include earlier uploads.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Uploaded)]
 pub struct UploadResult {
     /// Rows processed so far. Use this value as `from_row` to resume an upload.
     pub rows_received: u64,
@@ -134,7 +133,7 @@ impl From<CountedColumn> for ColumnSummary {
 
 /// A row that was refused.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Refusal)]
+#[schema(as = RefusedRow)]
 pub struct RefusedRowBody {
     /// Number of the row, from 0.
     pub row: u64,

@@ -37,17 +37,6 @@ pub trait Examples {
     fn event(&self, kind: EventKind) -> Value;
 }
 
-/// Id or name of a number.
-#[derive(serde::Serialize, utoipa::ToSchema)]
-#[serde(untagged)]
-#[expect(dead_code, reason = "fields refer to this schema by their `format`")]
-enum InstanceIdOrName {
-    /// Id of the number.
-    Id(u64),
-    /// Name of the number, or the digits of its id.
-    Name(String),
-}
-
 #[derive(utoipa::OpenApi)]
 #[openapi(
     info(
@@ -55,7 +44,6 @@ enum InstanceIdOrName {
         description = "API for sending WhatsApp messages. A 2xx response to a send request means \
                        the message is stored durably.",
     ),
-    components(schemas(InstanceIdOrName)),
     tags(
         (name = "Session", description = "Sign in and out."),
         (name = "Messages", description = "Send messages, follow them, and read replies."),

@@ -246,10 +246,10 @@ pub struct ReportBatch {
 /// The figures of one number.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ReportInstance {
-    /// The number. It is `null` in a last row with results and costs that version 0.6 has kept only
+    /// The number. It is `null` in a last row with results and costs that are known only
     /// for a whole campaign of several numbers.
     pub instance: Option<InstanceName>,
-    /// Whether the number was deleted. If version 0.3 or earlier deleted it, its name is empty.
+    /// Whether the number was deleted. Its name is then empty if it was not kept.
     pub is_deleted: bool,
     /// The figures of its messages in the period.
     pub figures: ReportFigures,

@@ -7,7 +7,7 @@ use http::{HeaderName, Method};
 use serde::de::DeserializeOwned;
 use zajil_model::access::{Permission, Role};
 
-use crate::validate::ReadBody;
+use crate::validate::{ReadBody, Timing};
 use crate::words::AuditAction;
 
 pub(crate) mod about;
@@ -32,7 +32,7 @@ pub const INTEGRATION: &str = "/integration/v1";
 pub const INTERACTIVE: HeaderName = HeaderName::from_static("x-interactive");
 
 /// A header with the id or name of the account in which the operator, or a user who manages all
-/// accounts, acts. It has no effect for anybody else.
+/// accounts, acts. Other users may name only their own account.
 pub const ACCOUNT: HeaderName = HeaderName::from_static("x-account");
 
 /// Start of the paths of the Dashboard API.
@@ -87,6 +87,8 @@ pub struct RouteInfo {
     pub path: &'static str,
     pub access: Access,
     pub class: RouteClass,
+    /// Set if the route sends or schedules messages, or lets waiting ones leave.
+    pub timing: Option<Timing>,
     /// Whether the route writes much, or programs call it for each entry of a list. It is then
     /// refused while the disk is nearly full, before it stores anything. Sends are refused later
     /// instead, so that a repeated request still gets its stored response.
@@ -110,7 +112,7 @@ pub enum BodyKind {
     Json,
     /// Like `Json`, with the larger size limit of a bulk.
     BulkJson,
-    /// JSON with any `Content-Type`. An empty body stands for an empty object.
+    /// Like `Json`, with any `Content-Type`. An empty body and `null` stand for an empty object.
     OptionalJson,
 }
 

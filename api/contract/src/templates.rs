@@ -87,13 +87,12 @@ request_body! {
     }
 }
 
-/// Tells a request that means a template for Meta where to go. Released programs may send such
-/// fields beside `content`, so that gets only a warning.
+/// Refuses a request that means a template for Meta, and tells it where to go.
 fn read_saved_text(form: &mut ObjectReader<'_, '_>) -> NewTemplate {
-    match FIELDS_FOR_META.into_iter().find(|name| form.has(name)) {
-        Some(_) if form.has("content") => form.warn(problem::saved_text_created()),
-        Some(name) => form.error(name, problem::field_of_channel_template()),
-        None => {}
+    for name in FIELDS_FOR_META {
+        if form.take(name).is_some() {
+            form.error(name, problem::field_of_channel_template());
+        }
     }
     NewTemplate::read(form)
 }

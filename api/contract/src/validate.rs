@@ -3,12 +3,12 @@
 //! An [`ObjectReader`] takes the fields out of an object one by one and checks them with the
 //! parsers in [`field`]. A parser returns the rule that a value breaks, such as
 //! `problem::too_long(255)`. A [`ValidationReport`] gives each rule the path of its field, such as
-//! `messages.3.recipient`. The fields that remain are reported as ignored.
+//! `messages.3.recipient`. The fields that remain are reported as ignored, unless [`Timing`]
+//! refuses them.
 
 use std::cell::RefCell;
 use std::collections::HashSet;
 
-use zajil_lists::is_time_of_sending;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Day;
 
@@ -19,6 +19,7 @@ pub(crate) mod field_schema;
 mod report;
 mod request_body;
 pub mod short_list;
+mod timing;
 pub mod typed;
 pub mod unread;
 pub mod values;
@@ -26,16 +27,11 @@ pub mod values;
 pub use field_schema::FieldSchema;
 pub use report::{FieldErrors, FieldPath, ValidationReport, sentences_by_field};
 pub(crate) use request_body::request_body;
+pub use timing::Timing;
 
 /// Fields of other WhatsApp APIs that change what is sent. They are refused because a message
 /// without their effect would be wrong.
-const UNSUPPORTED_FIELDS: [&str; 5] = [
-    "quoted",
-    "delay",
-    "mentioned",
-    "mentions_everyone",
-    "link_preview",
-];
+const UNSUPPORTED_FIELDS: [&str; 4] = ["quoted", "mentioned", "mentions_everyone", "link_preview"];
 
 /// Words of the manual that people try as fields, and how the API spells them. In other WhatsApp
 /// APIs, `number` is the recipient.
@@ -124,6 +120,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 
     /// Removes and returns the remaining fields that are not blank.
     pub(crate) fn take_rest(&mut self) -> Vec<Member<'a>> {
+        self.refuse_timing();
         self.members.retain(|(_, value)| !value.is_blank());
         std::mem::take(&mut self.members)
     }
@@ -239,21 +236,18 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
-    /// Refuses fields such as `sendAt`, which are meant as the time of sending. `name` is the right
-    /// name of this field. If a wrong name were ignored, the message would be sent at once.
-    pub fn refuse_other_times(&mut self, name: &str) {
-        let is_other = |(member, value): &Member<'_>| {
-            member != name && !value.is_blank() && is_time_of_sending(member)
-        };
-        if self.members.is_empty() {
+    /// Refuses the remaining fields about timing, if the route sends or schedules. An item of a list
+    /// is content, such as a row of a menu, whose fields do not speak of the request.
+    pub(crate) fn refuse_timing(&mut self) {
+        let timing = self.report.borrow().timing();
+        let Some(timing) = timing.filter(|_| !self.path.is_in_list()) else {
             return;
-        }
-        let times: Vec<_> = self
-            .members
-            .extract_if(.., |member| is_other(member))
-            .collect();
-        for (other, _) in times {
-            self.error(&other, problem::other_time_field(name));
+        };
+        for (name, value) in std::mem::take(&mut self.members) {
+            match timing.refusal(&name).filter(|_| !value.is_blank()) {
+                Some(refusal) => self.error(&name, refusal),
+                None => self.members.push((name, value)),
+            }
         }
     }
 
@@ -274,8 +268,8 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
-    /// Drops the remaining parameters of a query, for the routes that have always ignored unknown
-    /// ones. If one of the `known` parameters remains, it was given twice, which is an error.
+    /// Drops the remaining parameters of a query, for a route that ignores unknown ones.
+    /// If one of the `known` parameters remains, it was given twice, which is an error.
     pub(crate) fn ignore_unknown(&mut self, known: &[&str]) {
         for (name, _) in std::mem::take(&mut self.members) {
             if known.contains(&&*name) {
@@ -300,7 +294,8 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 
     /// Reports the remaining fields as ignored. A refusal has no warnings, so in a request that fails
     /// anyway, a field that stands for another is an error.
-    pub fn finish(self) {
+    pub fn finish(mut self) {
+        self.refuse_timing();
         for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
             let path = FieldPath::Member(&self.path, name);
             let mut report = self.report.borrow_mut();
@@ -335,9 +330,18 @@ pub fn body<'a, T>(
     bytes: &'a [u8],
     read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
 ) -> ReadBody<T> {
+    timed_body(bytes, None, read)
+}
+
+/// Like [`body`], for a route that may have a [`Timing`].
+pub fn timed_body<'a, T>(
+    bytes: &'a [u8],
+    timing: Option<Timing>,
+    read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
+) -> ReadBody<T> {
     let value =
         json::parse(bytes).map_err(|reason| InvalidRequest::Json(problem::not_json(reason)))?;
-    let report = RefCell::new(ValidationReport::default());
+    let report = RefCell::new(ValidationReport::with_timing(timing));
     let mut form = ObjectReader::new(value, FieldPath::Root, &report);
     let result = read(&mut form);
     form.finish();
@@ -378,13 +382,22 @@ pub fn parameters<T>(
     report.into_inner().into_warnings().map(|_| result)
 }
 
+/// Checks the query of a route that sends or schedules, but has no parameters.
+pub fn unread_parameters(pairs: &[(String, String)], timing: Timing) -> Result<(), InvalidRequest> {
+    let mut report = ValidationReport::default();
+    for (name, _) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
+        report.add_all(timing.refusal(name).map(|refusal| refusal.in_field(name)));
+    }
+    report.into_warnings().map(drop)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn all_errors_are_reported_with_their_path() {
-        let bytes = br#"{"name":7,"sections":[{"title":"a"},{"title":null},5],"delay":3}"#;
+        let bytes = br#"{"name":7,"sections":[{"title":"a"},{"title":null},5],"quoted":3}"#;
 
         let (_, report) = body(bytes, |form| {
             form.required("name", field::text(1, 10));
@@ -402,9 +415,9 @@ mod tests {
             Vec::from_iter(found.map(|it| format!("{}: {}", it.field().unwrap(), it.code())));
         found.sort();
         let expected = [
-            "delay: unknown_field",
             "instance: required",
             "name: wrong_type",
+            "quoted: unknown_field",
             "sections.1.title: required",
             "sections.2.title: required",
             "sections.2: wrong_type",

@@ -6,7 +6,6 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::users::{AccountUser, CreateUser, DeleteUser, ListUsers, UpdateUser};
 use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
-use zajil_model::access::password::is_easy_to_guess;
 use zajil_model::id::UserId;
 use zajil_model::problem::{self, Problem};
 
@@ -55,7 +54,6 @@ async fn create_user(call: &Call<CreateUser>) -> Answer<AccountUser> {
     call.validate(report)?;
     let name = &body.name.as_ref().unwrap_or(&body.email).0;
     let role = body.role.unwrap_or(Role::Viewer);
-    call.warn(password_warnings(&password, &body.email));
     create(call, (&body.email, name), &password, role).await
 }
 
@@ -146,9 +144,6 @@ async fn update_user(call: &Call<UpdateUser>) -> Answer<AccountUser> {
         call.changed_as(AuditAction::UserPasswordReset, &user.email, None);
     }
 
-    if let Some(password) = change.password {
-        call.warn(password_warnings(password, &user.email));
-    }
     if change.role.is_some() && sso::has_claimed_role(call, &user) {
         call.warn([problem::sso_role_is_claimed()]);
     }
@@ -199,11 +194,6 @@ async fn valid_keys(api: &ApiState, user: &User) -> Answer<Vec<Problem>> {
     let valid = seen.filter(|key| key.revoked_at.is_none());
     let warning = |ApiKey { id, name, .. }| problem::key_stays_valid(id, name, account);
     Ok(valid.map(warning).chain(elsewhere).collect())
-}
-
-/// Programs of earlier versions may set such passwords, so only the console refuses them.
-pub(crate) fn password_warnings(password: &str, email: &str) -> Option<Problem> {
-    is_easy_to_guess(password, email).then_some(problem::password_weak())
 }
 
 pub(crate) fn show_user(user: User) -> AccountUser {

@@ -110,15 +110,12 @@ async fn account_of(
     scope: AccountScope,
     headers: &HeaderMap,
 ) -> Answer<AccountId> {
-    // Earlier versions ignore the header for all users. But after a user has lost the right, a request
-    // that is meant for a client must not act in the user's own account.
-    let user = identity.user();
-    let header = headers
-        .get(ACCOUNT)
-        .filter(|_| user.is_none_or(|user| user.has_managed_accounts));
+    let (user, header) = (identity.user(), headers.get(ACCOUNT));
     let account = named_account(state, identity, scope, header).await?;
+    // A request that is meant for another account must not act in the user's own. The error is that
+    // of an unknown account, so that it does not tell which accounts exist.
     if user.is_some_and(|user| !user.manages_accounts && user.account != account) {
-        return Err(problem::not_found().into());
+        return Err(ApiError::NOT_FOUND);
     }
     Ok(account)
 }

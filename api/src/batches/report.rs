@@ -138,7 +138,6 @@ impl Report {
                 members.unwrap_or(std::slice::from_ref(batch)),
                 zone,
                 query.conversions == Some(true),
-                query.format,
             ),
             campaign,
             status: query.status,

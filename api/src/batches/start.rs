@@ -15,12 +15,7 @@ use crate::edge::error::Answer;
 pub(super) async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDetail>> {
     call.run_once(Box::pin(async {
         let record = find_record(call, call.id).await?;
-        // Earlier versions ignore the body, so released clients send anything, such as `null`.
-        let max_people = match call.body() {
-            Ok(body) => body.max_people.map(|max| max.0),
-            Err(error) if call.body_mentions("max_people") => return Err(error),
-            Err(_) => None,
-        };
+        let max_people = call.body()?.max_people.map(|max| max.0);
         start(call, &record, max_people).await
     }))
     .await

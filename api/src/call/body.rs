@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use http::request::Parts;
 use parking_lot::Mutex;
-use zajil_contract::route::{BodyKind, GRAPH, INTEGRATION};
+use zajil_contract::route::{BodyKind, GRAPH, INTEGRATION, RouteInfo};
 
 use super::idempotency::idempotency_key;
 use super::{Answer, Context};
@@ -28,10 +28,15 @@ pub(super) struct ReceivedBody {
 }
 
 impl RequestBody {
-    pub(super) async fn receive(api: &ApiState, head: &Parts, body: Body, kind: BodyKind) -> Self {
-        match kind {
+    pub(super) async fn receive(
+        api: &ApiState,
+        head: &Parts,
+        body: Body,
+        route: &RouteInfo,
+    ) -> Self {
+        match received_as(route) {
             BodyKind::Unread => Self::Unread(Mutex::new(body)),
-            _ => Self::Received(ReceivedBody::read(api, head, body, kind).await),
+            kind => Self::Received(ReceivedBody::read(api, head, body, kind).await),
         }
     }
 }
@@ -50,15 +55,17 @@ impl ReceivedBody {
         } else {
             MAX_BODY
         };
-        let bytes = if matches!(kind, BodyKind::OptionalJson | BodyKind::Unread) {
-            body::read_all(headers, body, limit, budget).await?
-        } else if [INTEGRATION, GRAPH]
-            .iter()
-            .any(|api| head.uri.path().starts_with(api))
-        {
-            body::json_or_form(headers, body, limit, budget).await?
-        } else {
-            body::json(headers, body, limit, budget).await?
+        let path = head.uri.path();
+        let takes_forms = [INTEGRATION, GRAPH].iter().any(|api| path.starts_with(api));
+        let bytes = match (kind, takes_forms) {
+            (BodyKind::Unread, _) | (BodyKind::OptionalJson, false) => {
+                body::read_all(headers, body, limit, budget).await?
+            }
+            (BodyKind::OptionalJson, true) => {
+                body::optional_json_or_form(headers, body, limit, budget).await?
+            }
+            (_, true) => body::json_or_form(headers, body, limit, budget).await?,
+            (_, false) => body::json(headers, body, limit, budget).await?,
         };
         Ok(Self {
             bytes,
@@ -92,18 +99,12 @@ impl<C> Context<C> {
         Some(names.chars().take(MAX_FIELD_NAMES).collect())
     }
 
-    /// Whether a word occurs in the body, even if that is not valid JSON.
-    pub(crate) fn body_mentions(&self, word: &str) -> bool {
-        let bytes = self.json_bytes().unwrap_or_default();
-        String::from_utf8_lossy(bytes).contains(word)
-    }
-
     pub(super) fn json_bytes(&self) -> Answer<&[u8]> {
         let RequestBody::Received(received) = &self.body else {
             return Ok(&[]);
         };
         let bytes: &[u8] = &received.as_ref().map_err(Clone::clone)?.bytes;
-        if bytes.is_empty() && self.route.body == BodyKind::OptionalJson {
+        if received_as(self.route) == BodyKind::OptionalJson && body::is_absent(bytes) {
             return Ok(b"{}");
         }
         Ok(bytes)
@@ -114,5 +115,13 @@ impl<C> Context<C> {
             RequestBody::Unread(body) => std::mem::take(&mut *body.lock()),
             RequestBody::Received(_) => Body::empty(),
         }
+    }
+}
+
+/// A route that sends receives a body even if it declares none, to look for fields about timing.
+const fn received_as(route: &RouteInfo) -> BodyKind {
+    match (route.body, route.timing) {
+        (BodyKind::Unread, Some(_)) => BodyKind::OptionalJson,
+        (kind, _) => kind,
     }
 }

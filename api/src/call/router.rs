@@ -10,8 +10,8 @@ use axum::extract::Request;
 use axum::handler::Handler;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
-use http::Uri;
 use http::request::Parts;
+use http::{Method, Uri};
 use zajil_contract::route::{DASHBOARD, INTEGRATION, Route, RouteInfo};
 use zajil_model::problem;
 
@@ -22,6 +22,23 @@ use crate::state::ApiState;
 
 /// Words of the manual that people try as paths, and how the API spells them.
 const SPELLINGS: [(&str, &str); 2] = [("campaigns", "batches"), ("numbers", "instances")];
+
+/// Routes that were removed, and what to use instead. `*` stands for an id.
+const REPLACED: [(&str, &str, &str); 5] = [
+    (
+        "GET",
+        "/openapi.json",
+        "/openapi/integration.json or /openapi/dashboard.json",
+    ),
+    ("GET", "/overview/period", "GET /stats/report"),
+    (
+        "PUT",
+        "/instances/*/pacing",
+        "`pacing` in PATCH /instances/{instance}",
+    ),
+    ("POST", "/restore/waiting", "`zajil restore carry-over`"),
+    ("POST", "/restore/outcomes", "`zajil restore carry-over`"),
+];
 
 type Responding = Pin<Box<dyn Future<Output = Response> + Send>>;
 
@@ -134,15 +151,38 @@ impl<S: Clone + Send + Sync + 'static> Handler<(), S> for AnyHandler<S> {
     }
 }
 
+/// Returns the error for a method that a known path does not have.
+pub(crate) async fn method_not_allowed(method: Method, uri: Uri) -> ApiError {
+    let hint = replacement(&method, &uri).map(problem::method_replaced);
+    hint.unwrap_or_else(problem::method_not_allowed).into()
+}
+
 /// Returns the error for a path that no route has.
-async fn not_found(uri: Uri) -> ApiError {
-    let path = uri.path();
-    let below_root = path
-        .strip_prefix(INTEGRATION)
-        .or(path.strip_prefix(DASHBOARD));
-    let first = below_root.and_then(|rest| rest.split('/').nth(1));
+async fn not_found(method: Method, uri: Uri) -> ApiError {
+    if let Some(replacement) = replacement(&method, &uri) {
+        return problem::path_replaced(replacement).into();
+    }
+    let first = below_root(&uri).and_then(|rest| rest.split('/').nth(1));
     match SPELLINGS.iter().find(|(word, _)| first == Some(*word)) {
         Some((word, name)) => problem::other_path_meant(word, name).into(),
         None => ApiError::NOT_FOUND,
     }
+}
+
+fn replacement(method: &Method, uri: &Uri) -> Option<&'static str> {
+    let asked = below_root(uri).unwrap_or(uri.path());
+    let is_asked = |path: &str| match path.split_once('*') {
+        Some((start, end)) => asked.starts_with(start) && asked.ends_with(end),
+        None => asked == path,
+    };
+    let mut removed = REPLACED.into_iter();
+    let found = removed.find(|(verb, path, _)| method.as_str() == *verb && is_asked(path));
+    found.map(|(.., replacement)| replacement)
+}
+
+/// Returns the rest of a path in the Integration or the Dashboard API.
+fn below_root(uri: &Uri) -> Option<&str> {
+    let path = uri.path();
+    path.strip_prefix(INTEGRATION)
+        .or(path.strip_prefix(DASHBOARD))
 }

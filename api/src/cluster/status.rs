@@ -1,14 +1,9 @@
 //! Response of `/cluster`: nodes, shards and problems, as this node knows them.
 
-use std::time::Duration;
-
 use serde_json::json;
-use tokio::time::timeout;
 use zajil_actors::engine::{ClusterStatus, CutStatus, Engine, PeerStatus};
 use zajil_contract::cluster::ClusterTrouble;
-use zajil_contract::operations::{
-    AwaitedNodeReport, ClusterReport, CutReport, NodeName, NodeReport,
-};
+use zajil_contract::operations::{ClusterReport, CutReport, NodeName, NodeReport};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::{NodeState, StoreKind};
 use zajil_model::cluster::lease::{self, LeaseState};
@@ -16,29 +11,12 @@ use zajil_model::id::SHARDS;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The report must also come while the database is down. A check of the upgrade waits half of this
-/// time for a silent node.
-const UPGRADE_PATIENCE: Duration = Duration::from_secs(1);
-
 pub(crate) fn report(engine: &Engine, is_draining: bool) -> ClusterReport {
     let running = engine.instances().running() as u64;
     match engine.cluster() {
         Some(cluster) => multi_node(&cluster.status(), running, is_draining),
         None => single_node(running, is_draining),
     }
-}
-
-/// Returns `None` for a single node, and if the database does not respond.
-pub(crate) async fn upgrade_awaits(engine: &Engine) -> Option<Vec<AwaitedNodeReport>> {
-    engine.cluster()?;
-    let awaited = timeout(UPGRADE_PATIENCE, engine.upgrade_awaits()).await;
-    let nodes = awaited.ok()?.ok()?.into_iter();
-    let reports = nodes.map(|awaited| AwaitedNodeReport {
-        node: awaited.node.0,
-        reason: awaited.reason.into(),
-        until: awaited.until.map(ApiTime),
-    });
-    Some(reports.collect())
 }
 
 fn single_node(running: u64, is_draining: bool) -> ClusterReport {
@@ -64,7 +42,6 @@ fn single_node(running: u64, is_draining: bool) -> ClusterReport {
         nobody: None,
         held_back: None,
         cuts: None,
-        upgrade_awaits: None,
         not_ready: None,
         troubles: None,
         status: None,
@@ -97,7 +74,6 @@ fn multi_node(status: &ClusterStatus, running: u64, is_draining: bool) -> Cluste
         nobody: Some(status.shards.nobody.into()),
         held_back: Some(status.shards.held_back as u64),
         cuts: Some(status.cuts.iter().map(cut).collect()),
-        upgrade_awaits: None,
         not_ready: Some(status.not_ready.clone()),
         troubles: Some(troubles.collect()),
         status: Some(json!(status)),

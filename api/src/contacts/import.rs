@@ -77,7 +77,7 @@ async fn run(
     let mut decided = AskedColumns::decided(&request.consent.0, &request.only.0)?;
     let mut asked = contacts.asked_columns(account).await?;
     asked.include(&decided);
-    decided.include(&noes::decided(call, &asked, &request.no_means).await?);
+    decided.include(&asked.decided_noes(&request.no_means.0)?);
     asked.include(&decided);
     call.warn(noes::declared_as_yes(&request.consent));
     let reading = ListOptions {

@@ -7,21 +7,6 @@ use zajil_model::contacts::column::consent::{AskedColumns, is_recorded_name, ref
 use zajil_model::contacts::import::{self, ImportCounts};
 use zajil_model::problem::{self, Problem};
 
-use crate::call::Context;
-use crate::edge::error::Answer;
-
-pub(super) async fn decided(
-    call: &Context,
-    asked: &AskedColumns,
-    no_means: &Conditions,
-) -> Answer<AskedColumns> {
-    let decided = asked.decided_noes(&no_means.0)?;
-    if !decided.is_empty() && !call.is_upgraded().await {
-        return Err(problem::decision_needs_upgrade().into());
-    }
-    Ok(decided)
-}
-
 pub(super) fn declared_as_yes(consent: &Conditions) -> Option<Problem> {
     let mut declared = consent.0.iter();
     let reversed = declared.find(|own| refuses_opt_in(&own.column, &own.value))?;

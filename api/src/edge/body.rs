@@ -79,6 +79,36 @@ pub(crate) async fn json_or_form(
         return json(headers, body, limit, budget).await;
     };
     let form = read_all(headers, body, limit, budget).await?;
+    form_as_json(encoding, headers, form, budget).await
+}
+
+/// Like [`json_or_form`], for a body that may be left out. Clients give such a body any type: curl
+/// calls it a form, for example, even if it is JSON.
+pub(crate) async fn optional_json_or_form(
+    headers: &HeaderMap,
+    body: Body,
+    limit: usize,
+    budget: &BodyBudget,
+) -> Result<BufferedBody, ApiError> {
+    let body = read_all(headers, body, limit, budget).await?;
+    let is_json = is_absent(&body) || matches!(body.trim_ascii_start(), [b'{' | b'[', ..]);
+    match media_type(headers).and_then(Encoding::of) {
+        Some(encoding) if !is_json => form_as_json(encoding, headers, body, budget).await,
+        _ => Ok(body),
+    }
+}
+
+/// Whether a body is empty or `null`.
+pub(crate) const fn is_absent(body: &[u8]) -> bool {
+    matches!(body.trim_ascii(), b"" | b"null")
+}
+
+async fn form_as_json(
+    encoding: Encoding,
+    headers: &HeaderMap,
+    form: BufferedBody,
+    budget: &BodyBudget,
+) -> Result<BufferedBody, ApiError> {
     // Boxed, so that requests with JSON do not carry the state of the form parser.
     let json = Box::pin(encoding.to_json(headers, form.bytes)).await?;
     let mut permit = form.permit;

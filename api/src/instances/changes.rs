@@ -20,7 +20,7 @@ use crate::edge::error::{Answer, ApiError};
 pub(super) async fn create_instance(call: &Call<CreateInstance>) -> Answer<InstanceDetail> {
     let (body, mut report) = call.body_and_report()?;
     if let Some(pacing) = &body.pacing {
-        check_daily_cap(call, pacing, "pacing.daily_cap", &mut report).await?;
+        check_daily_cap(call, pacing, &mut report).await?;
     }
     let new = check_new_instance(
         body,
@@ -49,7 +49,7 @@ pub(super) async fn update_instance(call: &Call<UpdateInstance>) -> Answer<Insta
     let current_secrets = call.channels().secrets_of(&instance).unwrap_or_default();
     let (body, mut report) = call.body_and_report()?;
     if let Some(pacing) = &body.pacing {
-        check_daily_cap(call, pacing, "pacing.daily_cap", &mut report).await?;
+        check_daily_cap(call, pacing, &mut report).await?;
     }
     let (change, secrets) =
         check_instance_change(body, &instance, current_secrets, &*factory, &mut report);

@@ -40,7 +40,7 @@ pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<Instanc
     let holds = Box::pin(super::hold_checks::verify(call, &instance, &checks)).await;
     let checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
-        state: Some(state_of(&check)),
+        state: state_of(&check),
         name: check.name,
         ok: check.ok,
         message: check.finding.to_string(),

@@ -65,7 +65,7 @@ impl LoginCodes {
 
 impl CodeCheck<'_> {
     /// Whether a message has a code that the caller must not see. The mark of a login code is missing
-    /// in rows of batches, in their test messages, and in what version 0.5 or earlier has stored.
+    /// in rows of batches, in their test messages, and in messages older than the mark.
     pub(crate) async fn hides(&mut self, record: &MessageRecord) -> Answer<bool> {
         if self.codes == LoginCodes::Shown {
             return Ok(false);

@@ -70,7 +70,6 @@ pub(super) async fn create_user(call: &OpsCall<CreateAccountUser>) -> Answer<Acc
     let account = find_account(call, named, "account_id").await?;
     let name = given_name.unwrap_or(&body.email);
     let caller = call.acting_for(account.id).await?;
-    call.warn(users::password_warnings(&body.password, &body.email));
     call.warn(body.role.is_none().then_some(problem::role_assumed()));
     users::create(
         &caller,

@@ -4,41 +4,23 @@ use zajil_actors::instance::InstanceFigures;
 
 use super::exposition::{Exposition, Kind};
 
-/// Name, type, help and value of the metrics of version 0.1. Their labels have two flaws that
-/// cannot be corrected any more: Prometheus renames the label `instance`, because it adds a label
-/// with this name itself. Each new value of the label `state` starts another time series.
-const RELEASED: [Released; 5] = [
+/// Name, help and value of the gauges that have one sample for each instance.
+const GAUGES: [Gauge; 3] = [
     (
         "zajil_instance_rate",
-        Kind::Gauge,
         "Messages per second that the WhatsApp number is currently allowed to send.",
         |figures| figures.rate,
     ),
     (
         "zajil_instance_in_flight",
-        Kind::Gauge,
         "Messages that the WhatsApp number has submitted and that WhatsApp has not yet \
          acknowledged or refused.",
         |figures| f64::from(figures.in_flight),
     ),
     (
         "zajil_instance_depth",
-        Kind::Gauge,
         "Messages of the WhatsApp number that have no final status yet.",
         |figures| figures.depth as f64,
-    ),
-    (
-        "zajil_instance_sent_total",
-        Kind::Counter,
-        "Messages of the WhatsApp number that WhatsApp has acknowledged since the node started.",
-        |figures| figures.sent as f64,
-    ),
-    (
-        "zajil_instance_failed_total",
-        Kind::Counter,
-        "Messages of the WhatsApp number that failed, expired or ended with an unknown outcome \
-         since the node started.",
-        |figures| figures.failed as f64,
     ),
 ];
 
@@ -89,12 +71,7 @@ const METRICS: [Metric; 4] = [
     ),
 ];
 
-type Released = (
-    &'static str,
-    Kind,
-    &'static str,
-    fn(&InstanceFigures) -> f64,
-);
+type Gauge = (&'static str, &'static str, fn(&InstanceFigures) -> f64);
 
 /// Values of a label with their samples.
 type Samples = Vec<(&'static str, f64)>;
@@ -109,16 +86,11 @@ type Metric = (
 
 pub(super) fn exposition(all: &[InstanceFigures]) -> String {
     let mut page = Exposition::default();
-    for (metric, kind, help, value) in RELEASED {
-        page.begin(metric, kind, help);
+    for (metric, help, value) in GAUGES {
+        page.begin(metric, Kind::Gauge, help);
         for figures in all {
             let (id, name) = (figures.instance.to_string(), figures.name.as_str());
-            let labels = [
-                ("id", id.as_str()),
-                ("instance", name),
-                ("name", name),
-                ("state", figures.session.label()),
-            ];
+            let labels = [("id", id.as_str()), ("name", name)];
             page.sample(metric, figures.account, &labels, value(figures));
         }
     }

@@ -7,10 +7,10 @@ use zajil_actors::engine::StoreError;
 use zajil_actors::restore::{self, Part, RestoreError};
 use zajil_actors::runtime::EngineError;
 use zajil_contract::operations::{
-    Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverOutcomes, CarryOverPart,
-    CarryOverRequests, ConfirmRestoredBatch, CreateBackup, FormerStates, HeldMessages, ListWaiting,
-    MissingInSnapshot, NoteSource, Noted, PreviewRestore, ReleasePlan, ReleaseRestore, Released,
-    RestorePreview, UnconfirmedBatch, UnknownLimit, Waiting,
+    Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverPart, CarryOverRequests,
+    ConfirmRestoredBatch, CreateBackup, HeldMessages, MissingInSnapshot, NoteSource, Noted,
+    PreviewRestore, ReleasePlan, ReleaseRestore, Released, RestorePreview, UnconfirmedBatch,
+    UnknownLimit,
 };
 use zajil_contract::route::Route;
 use zajil_contract::time::optional_time;
@@ -107,8 +107,6 @@ pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver>
     let CarryOverRequests {
         account_id,
         requests,
-        batches,
-        paused,
     } = call.body()?;
     let (engine, directory) = (&call.engine, call.directory());
     directory
@@ -117,32 +115,13 @@ pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver>
         .ok_or(ApiError::NOT_FOUND)?;
     let caller = call.acting_for(account_id).await?;
     let carried = engine.people().carry_over(account_id, requests).await;
-    let mut carried = carried.inspect_err(|_| caller.may_have_changed())?;
+    let carried = carried.inspect_err(|_| caller.may_have_changed())?;
     let (opt_outs, opt_ins, erasures) = (carried.opt_outs, carried.opt_ins, carried.erasures);
     if opt_outs + opt_ins + erasures > 0 {
         let detail = format!("{opt_outs} opt-outs, {opt_ins} opt-ins, {erasures} erasures");
         caller.changed(account_id, Some(detail));
-    } else if batches.len() + paused.len() > 0 {
-        let detail = format!(
-            "{} campaigns, {} paused numbers",
-            batches.len(),
-            paused.len()
-        );
-        caller.changed(account_id, Some(detail));
     } else {
         caller.unchanged();
-    }
-    for id in paused {
-        if directory.instance_of(account_id, id).await?.is_some() {
-            let change = call
-                .instances()
-                .change_instance(account_id, id, |instance| instance.set_paused(true));
-            change.await?;
-        }
-    }
-    for former in batches {
-        let lost_rows = call.batches().adopt(account_id, former).await?;
-        carried.lost_rows.push(lost_rows);
     }
     Ok(carried)
 }
@@ -161,21 +140,6 @@ pub(super) async fn carry_over_part(call: &OpsCall<CarryOverPart>) -> Answer<Car
         caller.changed(caller.account, Some("messages and settings".to_owned()));
     }
     Ok(carried)
-}
-
-pub(super) async fn waiting(call: &OpsCall<ListWaiting>) -> Answer<Waiting> {
-    Ok(call.restore().waiting(call.body()?.page).await?)
-}
-
-pub(super) async fn carry_over_outcomes(call: &OpsCall<CarryOverOutcomes>) -> Answer<CarriedOver> {
-    let FormerStates {
-        instance_id,
-        states,
-    } = call.body()?;
-    Ok(CarriedOver {
-        outcomes: call.restore().carry_states(instance_id, &states).await?,
-        ..CarriedOver::default()
-    })
 }
 
 async fn acting_for_all<R: Route>(call: &OpsCall<R>) -> Answer<Vec<Arc<Caller>>> {

@@ -72,9 +72,10 @@ pub(crate) fn show_inbound(
             .cloned()
     };
     let chat = chat_of(&message);
-    let is_change = [InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*message.kind);
-    // Clients of 0.5 find the message of Meta's deletion in `reply_to`, so it has both fields.
-    let has_target = is_change || *message.kind == *InboundMessage::REVOKE;
+    let is_change = matches!(
+        &*message.kind,
+        InboundMessage::EDIT | InboundMessage::DELETE | InboundMessage::REVOKE
+    );
     let (earlier, is_vote) = (
         record.reply_to.map(MessageId::get),
         *message.kind == *InboundMessage::POLL_VOTE,
@@ -83,7 +84,7 @@ pub(crate) fn show_inbound(
         id: record.id.get(),
         reply_to: earlier.filter(|_| !is_change),
         batch_id: record.batch.map(|batch| batch.get()),
-        target: earlier.filter(|_| has_target),
+        target: earlier.filter(|_| is_change),
         options: is_vote.then_some(message.options),
         group_id: message.group.map(|id| id.to_string()),
         standby: message.origin == Origin::Standby,
@@ -148,7 +149,6 @@ async fn list_inbound(call: &Call<ListInbound>) -> Answer<Paged<Inbound>> {
         instances: &ids,
         first: begin,
         last: to.map(|to| Day(to.0 - 1)),
-        today: call.now().day(),
     };
     let store = call.rows();
     let counted = inbound::count(store, wanted, MAX_COUNTED + 1).await?;

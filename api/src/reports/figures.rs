@@ -90,7 +90,7 @@ impl SentPeriod {
     }
 }
 
-pub(super) async fn read_campaigns(caller: &Caller, ids: BTreeSet<BatchId>) -> Answer<Campaigns> {
+async fn read_campaigns(caller: &Caller, ids: BTreeSet<BatchId>) -> Answer<Campaigns> {
     let may_see = |record: &_| may_use(caller, record);
     Ok(caller
         .reports()

@@ -30,7 +30,6 @@ use instances::InstanceState;
 mod batches;
 pub(crate) mod instances;
 mod messages;
-mod period;
 mod recent;
 
 /// Instances and batches that one screen has room for.
@@ -53,7 +52,6 @@ const LIFETIME_PER_RECORD: Duration = Duration::from_millis(1);
 pub(crate) fn serve(router: &mut Router) {
     router
         .serve(get_overview)
-        .serve(period::get_period)
         .serve(recent::get_recent_figures)
         .serve(batches::get_campaign)
         .serve(messages::list_sent_messages)

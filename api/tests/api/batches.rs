@@ -179,8 +179,10 @@ async fn commands_change_the_state_of_a_batch() {
 async fn start_warns_if_rows_would_expire_unsent() {
     let server = TestServer::new().await;
     let pacing = json!({"rate": {"count": 10, "per": "second"}, "daily_cap": 1});
-    let path = "/instances/my-instance/pacing";
-    let paced = server.dashboard("PUT", path, pacing).await;
+    let path = "/instances/my-instance";
+    let paced = server
+        .dashboard("PATCH", path, json!({ "pacing": pacing }))
+        .await;
     assert_eq!(paced.status, 200, "{}", paced.text);
     let path = draft(&server).await;
     let people = (10..30).map(|n| format!("+9665012345{n},Sara\n"));

@@ -6,3 +6,4 @@ pub(crate) mod errors;
 pub(crate) mod json;
 pub(crate) mod php;
 pub(crate) mod server;
+pub(crate) mod timing;

@@ -314,3 +314,13 @@ async fn marketing_path_takes_only_templates() {
     let why = zajil_model::problem::marketing_path_needs_template().to_string();
     assert!(refused.text.contains(&why), "{}", refused.text);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn time_of_sending_is_not_passed_on() {
+    let server = TestServer::new().await;
+
+    let refused = post(&server, &with(text(), "send_at", json!("2999-01-20"))).await;
+
+    assert_eq!(refused.status, 400);
+    assert!(refused.text.contains("at once"), "{}", refused.text);
+}

@@ -20,5 +20,4 @@ mod replies;
 mod reports;
 mod resources;
 mod support;
-mod upgrade;
 mod webhooks;

@@ -97,8 +97,16 @@ async fn instance_metrics_are_separate_and_limited() {
         (metrics.status.as_u16(), instances.status.as_u16()),
         (200, 200)
     );
-    let line = "zajil_instance_sent_total{id=";
+    let line = "zajil_instance_messages_total{id=";
     assert!(instances.text.contains(line), "{}", instances.text);
+    for flaw in ["instance=", "_sent_total", "_failed_total"] {
+        assert!(!instances.text.contains(flaw), "{}", instances.text);
+    }
+    let mut with_state = instances
+        .text
+        .lines()
+        .filter(|line| line.contains("state="));
+    assert!(with_state.all(|line| line.starts_with("zajil_instance_state{")));
     assert_eq!(too_many.status, 422);
 }
 

@@ -114,11 +114,15 @@ async fn instances_can_be_paused_and_paced() {
         .data();
     let pacing = json!({"rate": {"count": 30, "per": "minute"}, "burst": 2, "jitter": 0.1});
     let paced = server
-        .dashboard("PUT", "/instances/my-instance/pacing", pacing)
+        .dashboard(
+            "PATCH",
+            "/instances/my-instance",
+            json!({ "pacing": pacing }),
+        )
         .await;
     let bad = json!({"rate": {"count": -1, "per": "year"}, "jitter": 2, "time_zone": "Mars"});
     let bad = server
-        .dashboard("PUT", "/instances/my-instance/pacing", bad)
+        .dashboard("PATCH", "/instances/my-instance", json!({ "pacing": bad }))
         .await;
 
     assert_eq!(paused.status, 200, "{}", paused.text);
@@ -126,10 +130,13 @@ async fn instances_can_be_paused_and_paced() {
     assert_eq!(waits["waiting_for"], "paused", "{waits}");
     assert_eq!(paced.status, 200, "{}", paced.text);
     assert_eq!(
-        paced.data()["rate"],
+        paced.data()["pacing"]["rate"],
         json!({"count": 30.0, "per": "minute"})
     );
-    assert_eq!(bad.invalid_fields(), ["jitter", "rate.per", "time_zone"]);
+    assert_eq!(
+        bad.invalid_fields(),
+        ["pacing.jitter", "pacing.rate.per", "pacing.time_zone"]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -61,7 +61,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
     })
 }
 
-/// Up to version 0.6, an import of contacts stored its own time as the reason.
+/// Hides a stored reason that is only the time of an import of contacts.
 fn shown_reason(opt_out: &Suppression) -> &str {
     let reason = opt_out.reason.or_empty();
     let is_time_of_import =

@@ -75,10 +75,9 @@ pub(crate) async fn profile(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn change_password(visit: &Visit) -> Outcome {
-    let email = &visit.user().ok_or_else(Failure::signed_out)?.email;
     let change = PasswordChange::fields()
         .current_password(visit.form.text("current_password"))
-        .password(super::users::new_password(visit, email)?);
+        .password(super::users::new_password(visit));
     // A new password ends all sessions, so the browser needs the new one.
     let session = visit.get(ChangePassword::call(change)).await?;
     visit.redirect_with_session("/console/settings?done=change", Some(&session.token))

@@ -6,7 +6,6 @@ use zajil_contract::causes::Cause;
 use zajil_contract::users::creations::{Creation, ListAllCreations, ListCreations};
 use zajil_contract::users::{
     AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange,
-    is_easy_to_guess,
 };
 use zajil_contract::words::CreationKind;
 
@@ -87,14 +86,13 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
         .name(visit.form.optional("name"))
         .email(visit.form.optional("email"))
         .role(visit.form.optional("role"))
-        .password(new_password(visit, visit.form.text("email"))?);
+        .password(new_password(visit));
     visit.submit(CreateUser::call(user), "create", LIST).await
 }
 
 /// Sends only what differs, because the audit log records every field of the request.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let (form, before) = (&visit.form, member(visit).await?);
-    let password = new_password(visit, &before.email)?;
     let change = UserChange::fields()
         .name(form.optional("name").filter(|name| *name != before.name))
         .role(
@@ -102,7 +100,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
                 .filter(|role| *role != before.role.as_str()),
         )
         .disabled(Some(form.has("disabled")).filter(|is| *is != before.disabled))
-        .password(password);
+        .password(new_password(visit));
     let call = UpdateUser::call(&visit.id, change);
     visit.submit(call, "change", LIST).await
 }
@@ -113,15 +111,8 @@ pub(crate) async fn delete(visit: &Visit) -> Outcome {
 }
 
 /// The password of a form, if it has one. Unlike other fields, it keeps the spaces at its ends.
-pub(super) fn new_password<'v>(visit: &'v Visit, email: &str) -> Result<Option<&'v str>, Failure> {
-    match visit.form.text("password") {
-        "" => Ok(None),
-        password if is_easy_to_guess(password, email) => Err(Failure::field(
-            "password",
-            visit.translate("This password is too easy to guess. Try several unrelated words."),
-        )),
-        password => Ok(Some(password)),
-    }
+pub(super) fn new_password(visit: &Visit) -> Option<&str> {
+    Some(visit.form.text("password")).filter(|password| !password.is_empty())
 }
 
 async fn member(visit: &Visit) -> Result<AccountUser, Failure> {

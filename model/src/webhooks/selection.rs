@@ -62,10 +62,9 @@ impl Selection {
     }
 
     /// Returns whether both select the same events. An empty list of events equals a list with all
-    /// kinds. Newer kinds do not count, because the lists of earlier clients lack them.
+    /// kinds.
     pub fn is_equivalent(&self, other: &Self) -> bool {
-        let kinds = EventKind::ALL.into_iter();
-        let mut kinds = kinds.filter(|kind| kind.is_in_format_2());
+        let mut kinds = EventKind::ALL.into_iter();
         self.instances == other.instances
             && self.skip_batch_statuses == other.skip_batch_statuses
             && kinds.all(|kind| self.wants_kind(kind) == other.wants_kind(kind))
@@ -136,9 +135,9 @@ mod tests {
         };
 
         assert!(all.is_equivalent(&named));
-        let mut earlier = named;
-        earlier.events.remove(&EventKind::EndpointGap);
-        assert!(all.is_equivalent(&earlier));
+        let mut fewer = named;
+        fewer.events.remove(&EventKind::EndpointGap);
+        assert!(!all.is_equivalent(&fewer));
         assert!(!all.is_equivalent(&reduced));
         assert!(!all.is_equivalent(&of_one_instance));
     }

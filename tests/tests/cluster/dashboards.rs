@@ -82,10 +82,15 @@ async fn await_values(prometheus: &Prometheus, dashboard: &str) -> Result<()> {
 async fn start_batch(scenario: &Scenario, instance: u64) {
     let rate = json!({ "count": 2, "per": "second" });
     let pacing = json!({ "rate": rate, "burst": 1, "daily_cap": 100_000 });
-    let path = format!("/instances/{instance}/pacing");
+    let path = format!("/instances/{instance}");
     let changed = scenario
         .operator
-        .dashboard(scenario.account.id, Method::PUT, &path, Some(pacing))
+        .dashboard(
+            scenario.account.id,
+            Method::PATCH,
+            &path,
+            Some(json!({ "pacing": pacing })),
+        )
         .await;
     changed.expect_status(200);
     let sender = instance.to_string();

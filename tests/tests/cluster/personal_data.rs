@@ -10,7 +10,7 @@ use zajil_tests::operator::{Operator, Pace};
 
 async fn assert_sessions_end(cluster: &Cluster) {
     let (operator, account) = (cluster.node(1).operator(), cluster.account.id);
-    let login = Some(json!({ "email": "sara@example.com", "password": "correct horse" }));
+    let login = Some(json!({ "email": "sara@example.com", "password": "purple ladder" }));
     for method in [Method::DELETE, Method::PATCH] {
         let user = operator
             .dashboard(account, Method::POST, "/users", login.clone())

@@ -183,7 +183,7 @@ async fn no_route_reaches_another_account() -> Result<()> {
             "/users/",
             made(
                 "/users",
-                json!({ "email": "confidential@x", "password": SECRET }),
+                json!({ "email": "confidential@x", "password": "long-enough" }),
             )
             .await,
         ),

@@ -88,7 +88,6 @@ fn body(method: &Method, path: &str) -> RequestOptions {
     let document = match (method.as_str(), last) {
         ("GET" | "DELETE", _) => return RequestOptions::empty(),
         (_, "recipients") => return RequestOptions::bytes("text/csv", "phone\n+966500000001\n"),
-        (_, "pacing") => json!({ "rate": { "count": 1, "per": "hour" } }),
         (_, "rotate") => json!({ "overlap_s": 0 }),
         (_, "{id}") if path.contains("/contacts/") => {
             json!({ "phone_number": phone_number(4), "name": "changed" })
@@ -101,20 +100,22 @@ fn body(method: &Method, path: &str) -> RequestOptions {
 /// Returns method and path of every documented route that takes an id.
 async fn routes(scenario: &Scenario) -> Result<Vec<(Method, String)>> {
     let address = scenario.node.addresses().api().context("the node runs")?;
-    let url = format!("http://{address}/openapi.json");
-    let document = Http::new()
-        .call(Method::GET, &url, RequestOptions::empty())
-        .await?
-        .json();
-    let paths = document["paths"]
-        .as_object()
-        .context("the document has paths")?;
     let mut routes = Vec::new();
-    for (path, methods) in paths.iter().filter(|(path, _)| path.contains('{')) {
-        for method in methods.as_object().context("a path has methods")?.keys() {
-            let method = method.to_uppercase();
-            if ["GET", "POST", "PUT", "PATCH", "DELETE"].contains(&method.as_str()) {
-                routes.push((method.parse()?, path.clone()));
+    for (api, root) in [
+        ("integration", "/integration/v1"),
+        ("dashboard", "/api/v1/dashboard"),
+    ] {
+        let url = format!("http://{address}/openapi/{api}.json");
+        let document = Http::new()
+            .call(Method::GET, &url, RequestOptions::empty())
+            .await?
+            .json();
+        let paths = document["paths"]
+            .as_object()
+            .context("the document has paths")?;
+        for (path, methods) in paths.iter().filter(|(path, _)| path.contains('{')) {
+            for method in methods.as_object().context("a path has methods")?.keys() {
+                routes.push((method.to_uppercase().parse()?, format!("{root}{path}")));
             }
         }
     }

@@ -140,14 +140,14 @@ impl AccountEvent {
 }
 
 impl BatchReport {
-    /// Whether the batch was meant to start, and has stayed a draft.
-    pub fn is_refused(&self) -> bool {
-        self.state == BatchState::Draft
-            && (self.refused_start.is_some() || self.is_refused_by_edit || self.has_missed_start)
+    /// Whether a batch that is still a draft was meant to start.
+    fn is_refused(&self) -> bool {
+        self.refused_start.is_some() || self.is_refused_by_edit || self.has_missed_start
     }
 
-    const fn kind(&self) -> EventKind {
+    fn kind(&self) -> EventKind {
         match self.state {
+            BatchState::Draft if self.is_refused() => EventKind::BatchNotStarted,
             BatchState::Finished | BatchState::Cancelled => EventKind::BatchFinished,
             BatchState::Running if self.is_start => EventKind::BatchStarted,
             BatchState::Draft | BatchState::Running | BatchState::Paused => {

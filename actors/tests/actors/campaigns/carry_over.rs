@@ -35,7 +35,6 @@ use crate::support::{World, per_second, phone, run_case};
 
 mod contacts;
 mod deleted_account;
-mod earlier;
 mod kept_totals;
 mod site;
 

@@ -6,7 +6,7 @@ use zajil_actors::directory::{DirectoryError, LoginError, Role, User, UserChange
 
 use crate::records::support::{ELSEWHERE, HOME, Node, seconds};
 
-const PASSWORD: &str = "correct horse";
+const PASSWORD: &str = "purple ladder";
 
 async fn new_user(node: &Node, email: &str) -> User {
     let (account, directory) = (node.account(email).await.id, &node.directory);
@@ -49,7 +49,7 @@ async fn user_signs_in_and_out() {
             account.id,
             "Ann@Example.com",
             "Ann",
-            "correct horse",
+            "purple ladder",
             Role::Admin,
         )
         .await
@@ -57,7 +57,7 @@ async fn user_signs_in_and_out() {
 
     let login = directory
         .access()
-        .login(" ann@example.com", "correct horse", HOME)
+        .login(" ann@example.com", "purple ladder", HOME)
         .await
         .unwrap();
     let signed_in = directory
@@ -88,13 +88,13 @@ async fn login_session_survives_a_restart_until_it_expires() {
     let account = node.account("acme").await;
     node.directory
         .access()
-        .create_user(account.id, "a@b.c", "Ann", "correct horse", Role::Admin)
+        .create_user(account.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
     let login = node
         .directory
         .access()
-        .login("a@b.c", "correct horse", HOME)
+        .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap();
 
@@ -127,7 +127,7 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     let directory = &node.directory;
     directory
         .access()
-        .create_user(account.id, "a@b.c", "Ann", "correct horse", Role::Admin)
+        .create_user(account.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
 
@@ -141,14 +141,14 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     }
     let waits = directory
         .access()
-        .login("a@b.c", "correct horse", HOME)
+        .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
     assert!(matches!(waits, LoginError::Wait(1..=2)), "{waits:?}");
     assert!(
         directory
             .access()
-            .login("a@b.c", "correct horse", ELSEWHERE)
+            .login("a@b.c", "purple ladder", ELSEWHERE)
             .await
             .is_ok()
     );
@@ -165,7 +165,7 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     node.clock.pass(seconds(1));
     let waits = directory
         .access()
-        .login("a@b.c", "correct horse", HOME)
+        .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
     assert!(
@@ -176,7 +176,7 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     assert!(
         directory
             .access()
-            .login("a@b.c", "correct horse", HOME)
+            .login("a@b.c", "purple ladder", HOME)
             .await
             .is_ok()
     );
@@ -189,7 +189,7 @@ async fn unknown_user_gets_the_error_of_a_wrong_password() {
     let refused = node
         .directory
         .access()
-        .login("nobody@b.c", "correct horse", HOME)
+        .login("nobody@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
 
@@ -203,13 +203,13 @@ async fn email_address_belongs_to_one_user() {
     let directory = &node.directory;
     directory
         .access()
-        .create_user(one.id, "a@b.c", "Ann", "correct horse", Role::Admin)
+        .create_user(one.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
 
     let taken = directory
         .access()
-        .create_user(other.id, "A@B.C", "Bob", "correct horse", Role::Admin)
+        .create_user(other.id, "A@B.C", "Bob", "purple ladder", Role::Admin)
         .await;
     let short = directory
         .access()

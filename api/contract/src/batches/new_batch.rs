@@ -176,7 +176,7 @@ pub(super) fn read_new_batch(form: &mut ObjectReader<'_, '_>) -> NewBatch {
         form.error("audience", problem::required_with_start());
     }
     form.reject_unsupported();
-    form.refuse_other_times("start_at");
+    form.refuse_timing();
     form.refuse_similar(super::meant_by);
     form.refuse_similar(means_exclude);
     body

@@ -45,8 +45,8 @@ pub struct BatchContent {
     /// As in `POST /batches`.
     #[serde(default)]
     pub skip_identical: bool,
-    /// Name of the user or API key that created the campaign. `null` for a retry, and for campaigns
-    /// of version 0.4 or earlier.
+    /// Name of the user or API key that created the campaign. `null` for a retry, and if the name
+    /// was not stored.
     pub author: Option<String>,
     /// Whether the campaign was a draft of the console.
     #[serde(default)]
@@ -62,7 +62,7 @@ pub struct BatchContent {
 
 /// A campaign in a list.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = ListedBatch)]
+#[schema(as = Batch)]
 pub struct BatchSummary {
     /// Id of the campaign.
     pub id: u64,
@@ -182,7 +182,6 @@ pub struct BatchCopy {
 
 /// A campaign with its progress.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = WholeBatch)]
 pub struct BatchDetail {
     /// The campaign itself.
     #[serde(flatten)]
@@ -274,8 +273,8 @@ pub struct BatchDetail {
     /// Rows whose recipient wrote back or tapped a button.
     #[schema(required = false)]
     pub replies: u64,
-    /// Those with a reply that is no tap, reaction or opt-out. For replies from before version
-    /// 0.7, this is an estimate.
+    /// Those with a reply that is no tap, reaction or opt-out. It is an estimate where the kind of
+    /// the replies was not stored.
     #[serde(default)]
     pub written_replies: u64,
     /// Rows by the first button that their recipient tapped.

@@ -6,12 +6,14 @@ use zajil_model::id::BatchId;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::people::phone::Country;
 use zajil_model::people::zone::Zone;
+use zajil_model::problem;
 
 use super::{
     AsInList, Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail,
     BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview,
     PreviewRequest, RetryPreview, TemplateAcceptance, TestMessage, read_added_audience,
     read_audience_preview, read_batch_change, read_new_batch, read_replacement, read_retry,
+    read_start,
 };
 use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
@@ -66,15 +68,19 @@ routes! {
 
     /// Starts a campaign.
     ///
+    /// It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead.
     /// You can upload more recipients after the start. A campaign with an audience or exclusions
     /// sends nothing until it has checked who still belongs to it.
     StartBatch {
         start_batch: POST "/batches/{id}/start",
         access: KeyOrUser(Grant::SEND, Sender),
+        timing: Stored,
         audit: BatchStarted,
         path: [id: BatchId],
+        query_rule: |_, form| form.refuse_others(&problem::timing_misplaced()),
         body: BatchStart,
         body_kind: OptionalJson,
+        read_with: read_start,
         returns: BatchDetail,
         message: "Campaign started",
         reference: "Batches" [
@@ -90,6 +96,7 @@ routes! {
     SealBatch {
         seal_batch: POST "/batches/{id}/seal",
         access: KeyOrUser(Grant::SEND, Sender),
+        timing: Stored,
         audit: BatchSealed,
         path: [id: BatchId],
         returns: BatchDetail,
@@ -115,6 +122,7 @@ routes! {
     ResumeBatch {
         resume_batch: POST "/batches/{id}/resume",
         access: KeyOrUser(Grant::SEND, Sender),
+        timing: Stored,
         audit: BatchResumed,
         path: [id: BatchId],
         returns: BatchDetail,
@@ -132,6 +140,7 @@ routes! {
     AcceptBatchTemplate {
         accept_batch_template: POST "/batches/{id}/accept-template",
         access: KeyOrUser(Grant::SEND, Sender),
+        timing: Stored,
         audit: BatchUpdated,
         path: [id: BatchId],
         body: TemplateAcceptance,
@@ -164,6 +173,7 @@ routes! {
         add_batch_audience: POST "/batches/{id}/audience",
         access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
         class: NoTimeout,
+        timing: Stored,
         adds_data: true,
         audit: BatchRowsAdded,
         path: [id: BatchId],
@@ -180,6 +190,7 @@ routes! {
         preview_batch_audience: POST "/batches/audience/preview",
         access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
         class: NoTimeout,
+        timing: OfCampaign,
         repeatable: true,
         no_audit: ChangesNothing,
         body: AudiencePreviewRequest,
@@ -196,6 +207,7 @@ routes! {
         create_batch: POST "/batches",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
+        timing: OfCampaign,
         adds_data: true,
         audit: BatchCreated,
         body: NewBatch,
@@ -227,6 +239,7 @@ routes! {
         retry_batch: POST "/batches/{id}/retry",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
+        timing: OfCampaign,
         adds_data: true,
         audit: BatchRetried,
         path: [id: BatchId],
@@ -262,6 +275,7 @@ routes! {
         test_batch: POST "/batches/{id}/test",
         access: KeyOrUser(Grant::SEND, Sender),
         class: AcceptsMessages,
+        timing: AtOnce,
         no_audit: Message,
         path: [id: BatchId],
         body: BatchTest,
@@ -277,6 +291,7 @@ routes! {
     UpdateBatch {
         update_batch: PATCH "/batches/{id}",
         access: KeyOrUser(Grant::SEND, Sender),
+        timing: OfCampaign,
         audit: BatchUpdated,
         path: [id: BatchId],
         body: BatchChange,
@@ -295,6 +310,7 @@ routes! {
         replace_batch: POST "/batches/{id}/replace",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
+        timing: Stored,
         adds_data: true,
         audit: BatchUpdated,
         path: [id: BatchId],
@@ -314,6 +330,7 @@ routes! {
         renew_batch: POST "/batches/{id}/renew",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
+        timing: Stored,
         adds_data: true,
         audit: BatchUpdated,
         path: [id: BatchId],

@@ -13,8 +13,15 @@ use crate::instances::RateFields;
 use crate::validate::ValidationReport;
 use crate::validate::typed::Setting;
 
-/// Each rule, with other names for it. They are compared by their letters, and may have a typo.
-const OTHER_NAMES: [(&str, &str); 4] = [
+/// Each time or rule, with other names for it. They are compared by their letters, and may have a typo.
+const OTHER_NAMES: [(&str, &str); 6] = [
+    (
+        "start_at",
+        "start_time start_date start_after send_after send_later not_before run_at resume_at \
+        schedule_date scheduled_date scheduled_on scheduled_publish_time when delay delay_ms \
+        delay_seconds delay_minutes",
+    ),
+    ("deadline", "finish_by"),
     (
         "sending_hours",
         "hours quiet_hours send_hours business_hours working_hours delivery_hours \
@@ -72,8 +79,8 @@ impl RuleFields {
     }
 }
 
-/// Returns the rule that an unknown field probably means. If that were ignored, the campaign would
-/// send at once, and at full speed.
+/// Returns the time or rule that an unknown field probably means. If that were ignored, the campaign
+/// would send at once, and at full speed.
 pub fn meant_by(field: &str) -> Option<&'static str> {
     let letters = |name: &str| name.to_lowercase().replace(['_', '-', ' '], "");
     let field = letters(field);

@@ -13,6 +13,7 @@ use crate::words::{TemplateCategory, TemplateStatus};
 
 /// A template that is stored at a channel, such as WhatsApp.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ChannelTemplate)]
 pub struct ListedChannelTemplate {
     /// The number that can send the template.
     pub instance: InstanceName,

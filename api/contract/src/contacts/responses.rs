@@ -43,9 +43,9 @@ pub struct Contact {
 pub struct ContactAnswer {
     /// `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
     /// `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
-    /// `question:NAME` is a column that an import has declared. `unrecorded` is a no that version 0.6
-    /// has imported. `column:NAME` is a stop mark, such as
-    /// `Blocked`, that holds until the column gets another text.
+    /// `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose
+    /// column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds
+    /// until the column gets another text.
     pub question: String,
     /// `yes`, `no` or `unclear`, which also stands for "never asked".
     pub answer: String,
@@ -58,7 +58,7 @@ pub struct ContactGroup {
     pub id: i64,
     /// Unique in the account.
     pub name: String,
-    /// Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.
+    /// Number of its contacts. Null while they are still being counted after an upgrade.
     pub size: Option<u64>,
 }
 

@@ -11,7 +11,7 @@ use crate::words::FirstSyncState;
 pub struct FirstSync {
     /// The settings of the phone. Without them, WhatsApp may refuse first contacts.
     pub settings: FirstSyncState,
-    /// Its recent chats. `unknown` if version 0.3 has paired it.
+    /// Its recent chats. `unknown` if its pairing did not record them.
     pub history: FirstSyncState,
     /// What you can do while something is missing.
     pub remedy: Option<String>,

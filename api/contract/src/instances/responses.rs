@@ -32,8 +32,8 @@ pub struct InstanceCheck {
     /// Whether the check passed.
     pub ok: bool,
     /// `done`, `open` if the check failed, or `doubtful` if it passed, but something is missing or
-    /// could not be verified. A node of version 0.4 leaves it out.
-    pub state: Option<CheckState>,
+    /// could not be verified.
+    pub state: CheckState,
     /// Result of the check in words.
     pub message: String,
     /// How to solve the problem, if there is one.
@@ -50,17 +50,6 @@ pub struct InstanceCheck {
 pub struct InstanceChecks {
     /// Result of each check.
     pub checks: Vec<InstanceCheck>,
-}
-
-/// The new pacing of a number.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct PacingSet {
-    /// The new pacing.
-    #[serde(flatten)]
-    pub pacing: Pacing,
-    /// With status 202: the numbers that have not confirmed the change yet.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub missing: Vec<String>,
 }
 
 /// Id and name of a number.
@@ -155,7 +144,7 @@ pub struct DiscoveredNumber {
 
 /// A number in a list.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = ListedInstance)]
+#[schema(as = Instance)]
 pub struct InstanceSummary {
     /// Id of the number.
     pub id: u64,
@@ -184,7 +173,6 @@ pub struct InstanceSummary {
 
 /// A number with its settings and current state.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = WholeInstance)]
 pub struct InstanceDetail {
     /// Id of the number.
     pub id: u64,
@@ -256,6 +244,7 @@ pub struct InstanceDetail {
 
 /// A restriction: messages that the channel does not accept for a while.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Hold)]
 pub struct HoldShown {
     /// Which messages are affected: `account`, `instance`, `template`, `first_contacts` or
     /// `marketing`.
@@ -289,10 +278,9 @@ impl HoldShown {
         }
     }
 
-    /// Returns `until`, unless it only moves on. Version 0.7 does not say so of a payment.
+    /// Returns `until`, unless it only moves on.
     pub fn next_attempt(&self) -> Option<ApiTime> {
-        let has_end = !self.is_open_ended && self.reason != FailureReason::PaymentRequired;
-        has_end.then_some(self.until)
+        (!self.is_open_ended).then_some(self.until)
     }
 
     pub fn explained(self, error: Option<&ChannelError>) -> Self {
@@ -323,7 +311,6 @@ impl From<&Hold> for HoldShown {
 
 /// Number of messages without a final status, by priority.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Depth)]
 pub struct QueueDepth {
     /// Messages with high priority.
     pub high: u64,

@@ -4,8 +4,7 @@ use zajil_model::access::Role::{Admin, Viewer};
 
 use super::{
     ChannelCredentials, DiscoveredNumber, InstanceChange, InstanceChecks, InstanceDetail,
-    InstanceStatus, InstanceSummary, NewInstance, Pacing, PacingFields, PacingSet, Registration,
-    Unconfirmed,
+    InstanceStatus, InstanceSummary, NewInstance, Pacing, Registration, Unconfirmed,
 };
 use crate::envelope::Done;
 use crate::route::Access::{KeyOrUser, User};
@@ -157,6 +156,7 @@ routes! {
     SkipWait {
         skip_wait: POST "/instances/{instance}/skip-wait",
         access: User(Admin),
+        timing: AtOnce,
         audit: InstanceWaitSkipped,
         path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
@@ -165,29 +165,14 @@ routes! {
     }
 
     /// Shows how fast a number may send.
+    ///
+    /// To change that, send `pacing` to `PATCH /instances/{instance}`.
     GetPacing {
         get_pacing: GET "/instances/{instance}/pacing",
         access: User(Viewer),
         path: [instance: IdOrName (example "my-instance")],
         returns: Pacing,
         reference: "Instances" [200 = "The pacing of the number."],
-    }
-
-    /// Sets how fast a number may send.
-    ///
-    /// Omitted fields get their defaults. The change takes effect within 100 ms.
-    SetPacing {
-        set_pacing: PUT "/instances/{instance}/pacing",
-        access: User(Admin),
-        audit: InstancePaced,
-        path: [instance: IdOrName (example "my-instance")],
-        body: PacingFields,
-        returns: PacingSet,
-        message: "Pacing updated successfully",
-        reference: "Instances" [
-            200 as (Content::data::<Pacing>()) = "The change is active.",
-            202 = (about::INSTANCE_UNCONFIRMED),
-        ],
     }
 
     /// Lists the numbers of the account.
@@ -239,6 +224,7 @@ routes! {
     ResumeInstance {
         resume_instance: POST "/instances/{instance}/resume",
         access: KeyOrUser(Grant::INSTANCES, Admin),
+        timing: AtOnce,
         audit: InstanceResumed,
         path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,

@@ -9,6 +9,7 @@ use crate::words::Permission;
 
 /// An API key.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ApiKey)]
 pub struct ShownKey {
     /// Id of the key.
     pub id: u64,
@@ -65,7 +66,6 @@ pub struct Me {
 
 /// The API key of the request.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = MyKey)]
 pub struct CurrentKey {
     /// Id of the key.
     pub id: u64,
@@ -79,7 +79,6 @@ pub struct CurrentKey {
 
 /// Quota of the API key in the current hour.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = MyLimit)]
 pub struct CurrentQuota {
     /// Requests per hour.
     pub limit: u64,

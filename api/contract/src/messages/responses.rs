@@ -23,7 +23,7 @@ pub struct MessageStatuses {
 
 /// A message in a list.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = ListedMessage)]
+#[schema(as = Message)]
 pub struct MessageSummary {
     /// Id of the message.
     pub id: u64,
@@ -63,7 +63,6 @@ impl MessageSummary {
 
 /// Reason why a message failed.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Trouble)]
 pub struct MessageFailure {
     /// Stable code of the reason.
     pub code: FailureReason,
@@ -150,7 +149,6 @@ impl MessageCost {
 
 /// A message with its content and history.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = WholeMessage)]
 pub struct MessageDetail {
     /// Id of the message.
     pub id: u64,
@@ -250,7 +248,6 @@ pub struct MessageDelay {
 
 /// A status that a message has had.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Step)]
 pub struct StatusStep {
     /// The status.
     pub status: Status,

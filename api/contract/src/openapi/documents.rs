@@ -1,12 +1,8 @@
-//! Generates the OpenAPI documents: one for both APIs, one for the generated clients of each
-//! API, and one for the operations address.
+//! Generates the OpenAPI documents: one for each API, and one for the operations address.
 //!
-//! All are derived from the declarations of the routes. `/openapi.json` has the
-//! names and types of version 0.1. The documents for clients have short names, enums and date
-//! formats, and references in place of copied schemas.
-//!
-//! Types describe each field once. The `format` of a string names its enum or date format.
-//! `/openapi.json` leaves it out, because version 0.1 had plain strings.
+//! All are derived from the declarations of the routes. Types describe each field once, and the
+//! `format` of a string names its enum or date format. For generated clients, the documents get
+//! short names, enums, and references in place of copied schemas.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -17,8 +13,6 @@ use super::{Examples, KEY, OPERATOR, SESSION, events, generators};
 use crate::route::{self, RouteInfo};
 use crate::words;
 
-const RELEASED: &str = "/openapi.json";
-
 pub const INTEGRATION: &str = "/openapi/integration.json";
 
 pub const DASHBOARD: &str = "/openapi/dashboard.json";
@@ -26,43 +20,15 @@ pub const DASHBOARD: &str = "/openapi/dashboard.json";
 /// The only document on the operations address.
 pub const OPERATIONS: &str = "/openapi/operations.json";
 
-pub const PATHS: [&str; 3] = [RELEASED, INTEGRATION, DASHBOARD];
+pub const PATHS: [&str; 2] = [INTEGRATION, DASHBOARD];
 
 /// Placeholder for the address of the node, which is only known when a request arrives.
 pub const ORIGIN: &str = "https://origin.invalid";
 
-/// The `format` of ids and names of numbers. `/openapi.json` has a schema for them. The documents
-/// for clients have a plain string.
-const INSTANCE: &str = "InstanceIdOrName";
-
 const SCHEMAS: &str = "#/components/schemas/";
 
-/// Names of schemas in `/openapi.json`, and those in the documents for clients.
-const NAMES: &[(&str, &str)] = &[
-    ("Depth", "QueueDepth"),
-    ("HoldShown", "Hold"),
-    ("ListedBatch", "Batch"),
-    ("ListedChannelTemplate", "ChannelTemplate"),
-    ("ListedInstance", "Instance"),
-    ("ListedMessage", "Message"),
-    ("MyKey", "CurrentKey"),
-    ("MyLimit", "CurrentQuota"),
-    ("Person", "User"),
-    ("PollShown", "Poll"),
-    ("Refusal", "RefusedRow"),
-    ("Sent", "SentText"),
-    ("SentShort", "SentMessage"),
-    ("ShownKey", "ApiKey"),
-    ("Step", "StatusStep"),
-    ("Trouble", "MessageFailure"),
-    ("Uploaded", "UploadResult"),
-    ("WholeBatch", "BatchDetail"),
-    ("WholeInstance", "InstanceDetail"),
-    ("WholeMessage", "MessageDetail"),
-];
-
 /// Returns the documents of [`PATHS`].
-pub fn documents(routes: &[&RouteInfo], examples: &dyn Examples) -> [String; 3] {
+pub fn documents(routes: &[&RouteInfo], examples: &dyn Examples) -> [String; 2] {
     let mut both = super::describe(routes, examples);
     inline_texts(&mut both);
     let mut with_events = both.clone();
@@ -74,13 +40,8 @@ pub fn documents(routes: &[&RouteInfo], examples: &dyn Examples) -> [String; 3] 
         route::INTEGRATION,
         KEY,
     );
-    let dashboard = one_api(
-        both.clone(),
-        "Zajil Dashboard API",
-        route::DASHBOARD,
-        SESSION,
-    );
-    [released(both).to_string(), integration, dashboard]
+    let dashboard = one_api(both, "Zajil Dashboard API", route::DASHBOARD, SESSION);
+    [integration, dashboard]
 }
 
 /// Returns the document at [`OPERATIONS`].
@@ -123,24 +84,6 @@ fn inline_texts(document: &mut Value) {
     });
 }
 
-fn released(mut document: Value) -> Value {
-    document["info"]["description"] = json!(format!(
-        "Both APIs, with the names and types of version 0.1. Generate a new client from \
-         `{INTEGRATION}` or `{DASHBOARD}` instead."
-    ));
-    document["servers"] = json!([{ "url": ORIGIN }]);
-    members(&mut document["components"]["securitySchemes"]).remove(OPERATOR);
-    remove_unused_tags(&mut document);
-    for_each_object(&mut document, &mut |object| match text(object, "format") {
-        Some(kind) if kind == INSTANCE => refer(object, INSTANCE),
-        Some(kind) if names_enum(&kind) || kind.starts_with("date") => {
-            object.remove("format");
-        }
-        _ => {}
-    });
-    document
-}
-
 /// Returns the document of the API whose paths begin with `base`.
 fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> String {
     document["info"]["title"] = title.into();
@@ -153,17 +96,12 @@ fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> Stri
     for (name, words) in words::lists() {
         schemas.insert(name.to_owned(), json!({ "type": "string", "enum": words }));
     }
-    for_each_object(&mut document, &mut simplify);
+    for_each_object(&mut document, &mut refer_to_enum);
     remove_unused(&mut document, security);
     let schemas = members(&mut document["components"]["schemas"]);
     *schemas = mem::take(schemas)
         .into_iter()
-        .map(|(name, mut schema)| {
-            if generators::input_name(&name).is_some() {
-                schema["x-former-name"] = name.as_str().into();
-            }
-            (short_name(&name), schema)
-        })
+        .map(|(name, schema)| (short_name(&name), schema))
         .collect();
     for_each_object(&mut document, &mut |object| {
         if let Some(link) = reference(object).map(|name| link(&short_name(name))) {
@@ -173,27 +111,12 @@ fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> Stri
     generators::finish(document)
 }
 
-/// Adapts an object for generated clients: strings refer to their enums, and operation ids have
-/// no prefix.
-fn simplify(object: &mut Map<String, Value>) {
-    match text(object, "format") {
-        Some(kind) if kind == INSTANCE => {
-            object.remove("format");
-        }
-        Some(kind) if names_enum(&kind) => refer(object, &kind),
-        _ => {}
+/// Lets a string refer to the enum of [`words`] that its `format` names. The formats of OpenAPI
+/// begin with a small letter.
+fn refer_to_enum(object: &mut Map<String, Value>) {
+    if let Some(kind) = text(object, "format").filter(|kind| kind.starts_with(char::is_uppercase)) {
+        refer(object, &kind);
     }
-    // Only `/openapi.json` needs a prefix, because it has the operations of both APIs.
-    if let Some(name) = text(object, "operationId") {
-        let name = name.strip_prefix("dashboard_").unwrap_or(&name);
-        let name = name.strip_prefix("integration_").unwrap_or(name);
-        object.insert("operationId".to_owned(), name.into());
-    }
-}
-
-/// Whether a `format` names an enum of [`words`]. The formats of OpenAPI begin with a small letter.
-fn names_enum(kind: &str) -> bool {
-    kind.starts_with(char::is_uppercase)
 }
 
 /// Replaces the schema of a string by a reference to the schema `name`. Keeps the description, and
@@ -271,16 +194,14 @@ fn remove_unused_tags(document: &mut Value) {
     }
 }
 
-/// `Data_Paged_ListedMessage` becomes `MessagePageResponse`.
+/// `Data_Paged_Message` becomes `MessagePageResponse`.
 fn short_name(name: &str) -> String {
     for (generic, ending) in [("Data_", "Response"), ("Paged_", "Page"), ("Vec_", "List")] {
         if let Some(inner) = name.strip_prefix(generic) {
             return short_name(inner) + ending;
         }
     }
-    let entry = NAMES.iter().find(|(released, _)| *released == name);
-    let short = entry.map_or(name, |(_, short)| *short);
-    generators::input_name(short).unwrap_or_else(|| short.to_owned())
+    generators::input_name(name).unwrap_or_else(|| name.to_owned())
 }
 
 pub(super) fn operations_of(document: &mut Value) -> impl Iterator<Item = &mut Value> {

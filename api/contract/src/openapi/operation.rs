@@ -4,9 +4,7 @@ use serde_json::{Value, json};
 
 use super::access;
 use crate::envelope::Failure;
-use crate::route::{
-    Access, BodyKind, Content, DASHBOARD, Description, INTEGRATION, Parameter, RouteInfo, Schemas,
-};
+use crate::route::{Access, BodyKind, Content, Description, Parameter, RouteInfo, Schemas};
 
 /// Errors of every operation.
 const REFUSALS: [(u16, &str); 8] = [
@@ -47,14 +45,6 @@ const BODY_REFUSALS: [(u16, &str); 3] = [
     ),
 ];
 
-/// Routes that the Integration API got later. They keep their released ids in the Dashboard API.
-const RELEASED_FOR_DASHBOARD: [&str; 4] = [
-    "export_contacts",
-    "export_suppressions",
-    "get_campaign",
-    "list_batch_progress",
-];
-
 const FAILURE: Content = Content::json::<Failure>();
 
 /// Returns the operation of a route in the API at `root`, and adds the schemas that it refers to.
@@ -64,15 +54,9 @@ pub(super) fn describe(
     root: &str,
     schemas: &mut Schemas,
 ) -> Value {
-    // `/openapi.json` has both APIs, and its ids must be unique.
-    let prefix = match (root, RELEASED_FOR_DASHBOARD.contains(&route.name)) {
-        (DASHBOARD, false) if route.access.roots().len() > 1 => "dashboard_",
-        (INTEGRATION, true) => "integration_",
-        _ => "",
-    };
     let mut operation = json!({
         "tags": [about.tag],
-        "operationId": format!("{prefix}{}", route.name),
+        "operationId": route.name,
     });
     add_texts(&mut operation, about);
     access::add(&mut operation, route.access, root);

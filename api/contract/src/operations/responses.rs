@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 
 use crate::cluster::ClusterTrouble;
 use crate::time::ApiTime;
-use crate::words::{NodeState, OnAmbiguous, OptOutScope, StoreKind, UpgradeWait};
+use crate::words::{NodeState, OnAmbiguous, OptOutScope, StoreKind};
 
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Readiness {
@@ -20,9 +20,7 @@ pub struct Readiness {
     pub checks: BTreeMap<String, ReadinessCheck>,
     /// Where an accepted message is when its response leaves, as a sentence for people.
     pub durability: String,
-    /// The background work of the node. It has no effect on `ready`. A node of 0.4 does not send
-    /// it.
-    #[serde(default)]
+    /// The background work of the node. It has no effect on `ready`.
     pub duties: Vec<DutyReport>,
 }
 
@@ -93,10 +91,6 @@ pub struct ClusterReport {
     /// The links between running nodes that do not work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cuts: Option<Vec<CutReport>>,
-    /// The nodes for which the cluster waits before it counts as upgraded. The list is empty when
-    /// the upgrade is complete, and is left out while the database does not respond.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub upgrade_awaits: Option<Vec<AwaitedNodeReport>>,
     /// Why this node is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<Vec<String>>,
@@ -107,17 +101,6 @@ pub struct ClusterReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub status: Option<Value>,
-}
-
-/// A node that may still run the previous version.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct AwaitedNodeReport {
-    /// Id of the node.
-    pub node: u64,
-    /// Whether the node runs the previous version, does not respond, or is dead.
-    pub reason: UpgradeWait,
-    /// For a dead node: when the cluster stops waiting for it.
-    pub until: Option<ApiTime>,
 }
 
 /// A node that cannot reach another one. The opposite direction may work.

@@ -8,8 +8,6 @@ use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::opt_outs::suppression::OptOutRequest;
 pub use zajil_model::restore::CarriedOver;
 use zajil_model::restore::Tally;
-pub use zajil_model::restore::earlier::Waiting;
-use zajil_model::restore::earlier::{FormerBatch, FormerState, WaitingPage};
 use zajil_model::restore::missing::MissingData;
 
 use crate::time::ApiTime;
@@ -105,7 +103,7 @@ pub struct UnconfirmedBatch {
     pub due: u64,
     /// Rows that wait for the confirmation. Of an ended campaign, those that a retry might take.
     pub kept: u64,
-    /// Whether a carry-over of version 0.4 has found a retry that the backup lacks.
+    /// Whether a carry-over has found a retry that the backup lacks.
     pub retried: bool,
 }
 
@@ -125,22 +123,6 @@ pub struct CarryOverRequests {
     pub account_id: AccountId,
     /// Opt-outs, opt-ins and erasures.
     pub requests: Vec<OptOutRequest>,
-    /// Only the command of version 0.4 sends the campaigns and the paused numbers here.
-    #[serde(default)]
-    pub batches: Vec<FormerBatch>,
-    #[serde(default)]
-    pub paused: Vec<InstanceId>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WaitingQuery {
-    pub page: Option<WaitingPage>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct FormerStates {
-    pub instance_id: InstanceId,
-    pub states: Vec<FormerState>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]

@@ -7,9 +7,8 @@ use zajil_model::id::InstanceId;
 
 use super::{
     AccountChange, AccountDetail, Backup, BatchConfirmation, CarriedOver, CarryOverRequests,
-    ClusterReport, FormerStates, LogLevel, MAX_WORDS, NewAccount, NewAccountUser, NewBackup,
-    NewLevel, Noted, Readiness, Release, Released, RestorePreview, Source, Suspension, Waiting,
-    WaitingQuery,
+    ClusterReport, LogLevel, MAX_WORDS, NewAccount, NewAccountUser, NewBackup, NewLevel, Noted,
+    Readiness, Release, Released, RestorePreview, Source, Suspension,
 };
 use crate::envelope::Failure;
 use crate::route::Access::{Operator, Probe};
@@ -248,28 +247,6 @@ routes! {
         access: Operator,
         class: NoTimeout,
         audit: RestoreCarriedOver,
-        returns: CarriedOver,
-    }
-
-    /// Lists the messages that the command of version 0.4 looks up in the old store.
-    ListWaiting {
-        list_waiting: POST "/restore/waiting",
-        access: Operator,
-        class: NoTimeout,
-        no_audit: Node,
-        body: WaitingQuery,
-        read_with: serde,
-        returns: Waiting,
-    }
-
-    /// Stores the outcomes that the command of version 0.4 has found in the old store.
-    CarryOverOutcomes {
-        carry_over_outcomes: POST "/restore/outcomes",
-        access: Operator,
-        class: NoTimeout,
-        no_audit: Message,
-        body: FormerStates,
-        read_with: serde,
         returns: CarriedOver,
     }
 

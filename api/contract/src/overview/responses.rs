@@ -165,29 +165,6 @@ pub struct CampaignDetail {
     pub is_simulated: bool,
 }
 
-/// The figures of the messages that were accepted in a period.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct PeriodFigures {
-    /// Count of the started campaigns that have such messages. Retries do not count.
-    pub campaigns: u64,
-    /// All messages, single ones and those of campaigns, by status.
-    #[schema(value_type = BTreeMap<String, u64>)]
-    pub by_status: Counts,
-    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
-    /// failures.
-    #[serde(default)]
-    pub skipped: u64,
-    /// How many of the `pending` messages wait for the start of their campaign.
-    #[serde(default)]
-    pub draft: u64,
-    /// Messages of campaigns whose recipient wrote back or tapped a button.
-    pub replies: u64,
-    /// What Meta charges for the rows and the single messages that are delivered so far.
-    pub cost: Cost,
-    /// Whether `campaigns` counts only the newest 1,000. All other figures are always complete.
-    pub is_partial: bool,
-}
-
 /// What the reports of this month and of the last 30 days say.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RecentFigures {

@@ -5,11 +5,10 @@ use zajil_model::batch::BatchState;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::limits::MAX_CALLBACK_DATA;
 use zajil_model::message::refusal::Reason;
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Day;
 
 use super::{
-    CampaignDetail, CountedBatches, CountedInstances, Figure, Overview, PeriodFigures,
-    RecentFigures, SentMessages,
+    CampaignDetail, CountedBatches, CountedInstances, Figure, Overview, RecentFigures, SentMessages,
 };
 use crate::page::{IdCursor, PageSize, PairsCursor};
 use crate::route::Access::{KeyOrUser, User};
@@ -40,22 +39,6 @@ routes! {
         ],
         returns: Overview,
         reference: "General" [200 = "The overview."],
-    }
-
-    /// Sums up the messages that were accepted since a UTC day.
-    ///
-    /// Prefer `GET /stats/report`, which counts a message on the day of its sending.
-    /// The figures are those of `GET /stats` without simulated numbers. They may be 2 seconds old,
-    /// or a second for each 1,000 numbers and campaigns if that is more.
-    GetPeriod {
-        get_period: GET "/overview/period",
-        access: User(Viewer),
-        query: [
-            since: Timestamp = "A time on the first UTC day (RFC 3339). Default: now",
-            singles_from: Day = "The first UTC day as a date, which overrides since",
-        ],
-        returns: PeriodFigures,
-        reference: "General" [200 = "The sums."],
     }
 
     /// Shows the figures of this month and of the last 30 days.
@@ -161,7 +144,5 @@ routes! {
     }
 }
 
-// These parameters were released as strings. With an enum instead, programs that pass a string to a
-// generated client would no longer compile.
 choice!(BatchState, words::BatchState::CHOICES);
 choice!(Reason, words::FailureReason::CHOICES);

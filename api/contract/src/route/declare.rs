@@ -28,6 +28,7 @@
 /// |---|---|
 /// | `access: User(Admin)` | Who may call the route: an [`Access`](super::Access). |
 /// | `class: NoTimeout` | A [`RouteClass`](super::RouteClass). The default is `Ordinary`. |
+/// | `timing: OfMessage` | The route sends or schedules, and has this [`Timing`](crate::validate::Timing). |
 /// | `adds_data: true` | A disk that is nearly full refuses the route. See [`RouteInfo`](super::RouteInfo). |
 /// | `repeatable: true` | Repeating this POST changes nothing, so it has no `Idempotency-Key`. |
 /// | `audit: KeyRotated` | The action in the audit log. |
@@ -55,6 +56,7 @@ macro_rules! routes {
             $name:ident: $method:ident $path:literal,
             access: $access:expr,
             $(class: $class:ident,)?
+            $(timing: $timing:ident,)?
             $(adds_data: $adds_data:literal,)?
             $(repeatable: $repeatable:literal,)?
             $(audit: $action:ident,)?
@@ -121,6 +123,7 @@ macro_rules! routes {
                     class: routes!(
                         @first $((route::RouteClass::$class))? (route::RouteClass::Ordinary)
                     ),
+                    timing: routes!(@first $((Some($crate::validate::Timing::$timing)))? (None)),
                     adds_data: routes!(@first $(($adds_data))? (false)),
                     audit: routes!(@audit $method [$($action)?] [$($reason)?]),
                     body: routes!(@body_kind $($body $($body_kind)?)?),
@@ -205,9 +208,13 @@ macro_rules! routes {
     (@body_kind $body:ident) => { route::BodyKind::Json };
     (@body_kind $body:ident $kind:ident) => { route::BodyKind::$kind };
 
-    (@read $bytes:ident $body:ident) => { $crate::validate::body($bytes, $body::read) };
+    (@read $bytes:ident $body:ident) => {
+        $crate::validate::timed_body($bytes, INFO.timing, $body::read)
+    };
     (@read $bytes:ident $body:ident serde) => { $crate::validate::deserialize_body($bytes) };
-    (@read $bytes:ident $body:ident $reader:ident) => { $crate::validate::body($bytes, $reader) };
+    (@read $bytes:ident $body:ident $reader:ident) => {
+        $crate::validate::timed_body($bytes, INFO.timing, $reader)
+    };
 
     (@call $route:ident [$($segment:ident)*] $($body:ident)?) => {
         impl $route {

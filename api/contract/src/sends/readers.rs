@@ -70,7 +70,6 @@ fn read_supported<'a, T>(
 ) -> T {
     let body = read(form);
     form.reject_unsupported();
-    form.refuse_other_times("send_at");
     body
 }
 

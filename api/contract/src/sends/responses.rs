@@ -9,6 +9,7 @@ use crate::words::{MessageType, Status};
 
 /// A message that was accepted.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SentMessage)]
 pub struct SentShort {
     /// Id of the message.
     pub message_id: u64,
@@ -39,6 +40,7 @@ pub struct SentPoll {
 
 /// The accepted poll.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Poll)]
 pub struct PollShown {
     /// Question of the poll.
     pub question: String,
@@ -61,6 +63,7 @@ pub struct SentReaction {
 
 /// A text message that was accepted.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SentText)]
 pub struct Sent {
     /// Id of the message.
     pub message_id: u64,

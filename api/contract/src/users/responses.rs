@@ -36,9 +36,6 @@ pub struct SignedIn {
     /// Whether the caller may act in every account, by naming it in the header `X-Account`.
     #[serde(default)]
     pub manages_accounts: bool,
-    /// Whether nodes of the previous version may still be running.
-    #[serde(default)]
-    pub upgrading: bool,
     /// What the caller may do. An operator counts as `admin`.
     pub role: Role,
     /// Whether the caller may see the cluster.
@@ -82,7 +79,7 @@ pub struct AccountUser {
 
 /// A user.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Person)]
+#[schema(as = User)]
 pub struct UserSummary {
     /// Id of the user.
     pub id: u64,

@@ -5,7 +5,7 @@ use std::fmt;
 
 use zajil_model::problem::{self, Problem};
 
-use crate::validate::InvalidRequest;
+use crate::validate::{InvalidRequest, Timing};
 
 /// Maximum number of errors in a response: ten for each message of a full bulk.
 const MAX_ERRORS: usize = 1_000;
@@ -25,9 +25,22 @@ pub struct ValidationReport {
     errors: Vec<Problem>,
     ignored: Vec<String>,
     warnings: Vec<Problem>,
+    /// Set if the request sends or schedules, so that it must not ignore a field about timing.
+    timing: Option<Timing>,
 }
 
 impl ValidationReport {
+    pub fn with_timing(timing: Option<Timing>) -> Self {
+        Self {
+            timing,
+            ..Self::default()
+        }
+    }
+
+    pub(super) const fn timing(&self) -> Option<Timing> {
+        self.timing
+    }
+
     /// Adds a rule that a field breaks, such as "is required.".
     pub fn add_error(&mut self, path: impl fmt::Display, rule: Problem) {
         self.add(rule.in_field(path));
@@ -168,6 +181,16 @@ pub enum FieldPath<'p> {
     Member(&'p FieldPath<'p>, &'p str),
     /// Index in an array, from 0.
     Item(&'p FieldPath<'p>, usize),
+}
+
+impl FieldPath<'_> {
+    pub(super) const fn is_in_list(&self) -> bool {
+        match self {
+            Self::Root => false,
+            Self::Member(parent, _) => parent.is_in_list(),
+            Self::Item(..) => true,
+        }
+    }
 }
 
 impl fmt::Display for FieldPath<'_> {

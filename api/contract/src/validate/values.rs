@@ -102,10 +102,6 @@ impl FromValue for IdOrName {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::instance(value).map(Self)
     }
-
-    fn value_schema() -> RefOr<Schema> {
-        schema::text("InstanceIdOrName")
-    }
 }
 
 impl FromValue for WrittenAddress {

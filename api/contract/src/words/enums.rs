@@ -200,8 +200,6 @@ words! {
         Joining = "joining", Live = "live", Draining = "draining", Suspended = "suspended",
         Fenced = "fenced", Silent = "silent", Dead = "dead", CutOff = "cut_off",
     }
-    /// Why a cluster waits for a node before it counts as upgraded.
-    UpgradeWait: zajil_model::cluster::upgrade::UpgradeWait { OlderVersion, Silent, Dead }
     OptOutSource {
         Api = "api", Dashboard = "dashboard", Operator = "operator", Reply = "reply",
         Channel = "channel", ContactImport = "contact_import",

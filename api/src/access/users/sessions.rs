@@ -60,7 +60,6 @@ pub(super) async fn change_password(call: &Call<ChangePassword>) -> Answer<Sessi
     };
     let body = call.body()?;
     let directory = call.directory();
-    call.warn(super::password_warnings(&body.password, &user.email));
     if let Err(error) = directory
         .access()
         .check_password(&user.email, &body.current_password, call.address)
@@ -115,7 +114,6 @@ pub(super) async fn signed_in(call: &Call<GetSignedIn>) -> Answer<SignedIn> {
         account_suspended: account.suspended,
         own_account_id: call.identity.user().map(|user| user.account.get()),
         manages_accounts: call.identity.manages_accounts(),
-        upgrading: !call.is_upgraded().await,
         operator: call.is_operator(),
         sign_in_methods: sso::methods(call),
         now: ApiTime(call.now()),

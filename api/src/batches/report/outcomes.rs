@@ -2,7 +2,6 @@
 
 use zajil_actors::batch::BatchRecord;
 use zajil_actors::engine::MessageRecord;
-use zajil_contract::batches::ForExcel;
 use zajil_contract::conversions::MessageConversions;
 use zajil_contract::time::ApiTime;
 use zajil_lists::CsvCell;
@@ -37,8 +36,8 @@ pub(super) const REPORT_HEADER: [&str; 19] = [
     "billed_country",
 ];
 
-/// These come behind the columns of the list, so that those keep the positions that they were
-/// released with. Only a batch with a language column has the second one.
+/// These come behind the columns of the list, so that those keep their positions.
+/// Only a batch with a language column has the second one.
 const LAST_COLUMNS: [&str; 2] = ["last_button", "template_language"];
 
 const REVENUE: &str = "revenue";
@@ -56,8 +55,6 @@ pub(super) struct OutcomeColumns {
     pub(super) last_header: Vec<&'static str>,
     has_languages: bool,
     has_conversions: bool,
-    /// The other formats were released with the revenue as a text.
-    is_revenue_a_number: bool,
     names: InstanceNames,
     buttons: ButtonLabels,
     write_time: Box<dyn Fn(Timestamp) -> String + Send + Sync>,
@@ -65,12 +62,7 @@ pub(super) struct OutcomeColumns {
 
 impl OutcomeColumns {
     /// With a zone, times are written for spreadsheets.
-    pub(super) fn new(
-        batches: &[BatchRecord],
-        zone: Option<Zone>,
-        has_conversions: bool,
-        format: Option<ForExcel>,
-    ) -> Self {
+    pub(super) fn new(batches: &[BatchRecord], zone: Option<Zone>, has_conversions: bool) -> Self {
         let has_languages = batches
             .iter()
             .any(|batch| batch.text.language_column().is_some());
@@ -82,7 +74,6 @@ impl OutcomeColumns {
             last_header,
             has_languages,
             has_conversions,
-            is_revenue_a_number: matches!(format, Some(ForExcel::Local)),
             names: sender_names(batches),
             buttons: ButtonLabels::of_all(batches),
             write_time: match zone {
@@ -107,7 +98,7 @@ impl OutcomeColumns {
         }
         let named = self.last_header.iter().zip(cells);
         named.map(|(name, cell)| match *name {
-            REVENUE if self.is_revenue_a_number => CsvCell::Number(cell),
+            REVENUE => CsvCell::Number(cell),
             _ => CsvCell::Text(cell),
         })
     }

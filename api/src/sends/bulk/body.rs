@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use zajil_contract::json::JsonValue;
+use zajil_contract::route::Route as _;
 use zajil_contract::sends::OnInvalid;
 use zajil_contract::sends::{SendBody, SendBulk, read_bulk_message};
 use zajil_contract::validate::unread::Unread;
@@ -66,7 +67,7 @@ fn items(list: Unread<'_>, context: SendContext, report: &mut ValidationReport) 
 }
 
 fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
-    let report = RefCell::new(ValidationReport::default());
+    let report = RefCell::new(ValidationReport::with_timing(SendBulk::INFO.timing));
     let is_object = matches!(value, JsonValue::Object(_));
     let mut form = ObjectReader::new(value, FieldPath::Root, &report);
     let (mut body, has_own_text) = read_bulk_message(&mut form, is_object);

@@ -27,23 +27,12 @@ async fn ids_of_other_accounts_are_unknown_on_every_route() {
     server
         .post("/suppressions", json!({"phone_number": "+966501234599"}))
         .await;
-    let spec: Value = serde_json::from_str(
-        &server
-            .send(
-                crate::support::request("GET", "/openapi.json")
-                    .body(axum::body::Body::empty())
-                    .unwrap(),
-            )
-            .await
-            .text,
-    )
-    .unwrap();
+    let spec = crate::support::request("GET", "/openapi/integration.json");
+    let spec = spec.body(axum::body::Body::empty()).unwrap();
+    let spec = server.send(spec).await.json();
 
     let mut asked = 0;
-    for (path, item) in spec["paths"].as_object().unwrap() {
-        let Some(below) = path.strip_prefix("/integration/v1") else {
-            continue;
-        };
+    for (below, item) in spec["paths"].as_object().unwrap() {
         // An address is no id: every account may ask about it. `people.rs` checks what it sees.
         // Each account chooses the ids of its groups: see `batches/rules.rs`.
         if !below.contains('{')
@@ -61,7 +50,7 @@ async fn ids_of_other_accounts_are_unknown_on_every_route() {
             "media" => &media,
             "webhooks" => &webhook,
             "suppressions" => &json!(966_501_234_599_u64),
-            other => panic!("no id for /{other}: {path}"),
+            other => panic!("no id for /{other}: {below}"),
         };
         let start = below.find('{').unwrap();
         let end = below.find('}').unwrap();

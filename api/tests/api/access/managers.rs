@@ -76,7 +76,10 @@ async fn operator_mark_and_keys_reach_no_other_account() {
     let me = server
         .call_in(&token, other, "GET /auth/me", Value::Null)
         .await;
-    assert_eq!(me.data()["account_name"], "default");
+    let unknown = server
+        .call_in(&token, "nobody", "GET /auth/me", Value::Null)
+        .await;
+    assert_eq!((me.status.as_u16(), me.text), (404, unknown.text));
 }
 
 #[tokio::test(start_paused = true)]

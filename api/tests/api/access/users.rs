@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::{self, OPERATOR, TestResponse, TestServer, request, send_request, text};
 
-pub(crate) const PASSWORD: &str = "correct horse";
+pub(crate) const PASSWORD: &str = "purple ladder";
 
 impl TestServer {
     pub(crate) async fn call_as(
@@ -172,24 +172,26 @@ async fn removal_names_the_keys_that_the_user_rotated() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn easy_passwords_get_a_warning_and_long_ones_work() {
+async fn easy_passwords_are_refused_and_long_ones_work() {
     let server = TestServer::new().await;
-    let warns = |response: &TestResponse| response.has_cause("password_weak");
-    let body = json!({ "email": "nadia@bakery", "password": "12345678" });
-    let created = server.dashboard("POST", "/users", body).await;
-    let user = format!("/users/{}", created.data()["id"]);
+    let weak = ["password: password_weak"];
+    let create = |password: &str| {
+        let body = json!({ "email": "nadia@bakery", "password": password });
+        server.dashboard("POST", "/users", body)
+    };
+    assert_eq!(create("password12345").await.field_causes(), weak);
+    let user = format!("/users/{}", create(PASSWORD).await.data()["id"]);
     let reset = |password: &str| server.dashboard("PATCH", &user, json!({ "password": password }));
     let longest = format!("{PASSWORD:x<1024}");
 
-    assert!(warns(&created));
-    assert!(warns(&reset("nadia@bakery").await));
-    assert!(!warns(&reset(&longest).await));
+    assert_eq!(reset("nadia@bakery").await.field_causes(), weak);
+    assert_eq!(reset(&longest).await.status, 200);
     assert_eq!(reset(&format!("{longest}x")).await.status, 422);
     let token = server.sign_in("nadia@bakery", &longest).await.unwrap();
     let body = json!({ "current_password": longest, "password": "password" });
-    assert!(warns(
-        &server.call_as(&token, "POST", "/auth/password", body).await
-    ));
+    let changed = server.call_as(&token, "POST", "/auth/password", body).await;
+    assert_eq!(changed.field_causes(), weak);
+    assert!(server.sign_in("nadia@bakery", &longest).await.is_some());
 }
 
 #[tokio::test(start_paused = true)]

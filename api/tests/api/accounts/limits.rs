@@ -107,7 +107,6 @@ async fn client_sees_the_maximum_but_cannot_lift_it() {
                 json!({ "pacing": pacing }),
             )
             .await,
-            call("PUT", PACING, pacing).await,
         ] {
             assert_eq!(
                 response.has_cause("above_max_daily_cap"),
@@ -118,8 +117,13 @@ async fn client_sees_the_maximum_but_cannot_lift_it() {
         }
     }
 
-    let replaced = call("PUT", PACING, json!({ "rate": rate })).await;
-    assert_eq!(replaced.data()["daily_cap"], 100);
+    let changed = call(
+        "PATCH",
+        "/instances/my-instance",
+        json!({ "pacing": { "rate": rate } }),
+    )
+    .await;
+    assert_eq!(changed.data()["pacing"]["daily_cap"], 100);
     assert_eq!(
         create(&server, "plain").await.data()["pacing"]["daily_cap"],
         100

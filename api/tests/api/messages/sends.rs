@@ -174,7 +174,7 @@ async fn request_that_means_a_template_is_told_the_way() {
             "`channel_template`",
         ),
         ("/templates", for_meta, 422, "/channel-templates"),
-        ("/templates", with_text, 201, "/channel-templates"),
+        ("/templates", with_text, 422, "/channel-templates"),
     ] {
         let response = server.post(path, body).await;
 

@@ -101,11 +101,17 @@ async fn shown_settings_can_be_sent_back() {
         .dashboard("PATCH", "/account", settings.clone())
         .await;
     let pacing = server.dashboard("GET", path, Value::Null).await.data();
-    let again = server.dashboard("PUT", path, pacing.clone()).await;
+    let again = server
+        .dashboard(
+            "PATCH",
+            "/instances/my-instance",
+            json!({ "pacing": pacing }),
+        )
+        .await;
 
     let account: AccountSettings = serde_json::from_value(account.data()).unwrap();
     assert_eq!(json!(account), settings);
     assert_eq!(again.json()["warnings"], Value::Null);
-    let again: Pacing = serde_json::from_value(again.data()).unwrap();
+    let again: Pacing = serde_json::from_value(again.data()["pacing"].take()).unwrap();
     assert_eq!(json!(again), pacing);
 }

@@ -38,7 +38,7 @@ pub(super) async fn read(
     composer: &mut Composer,
 ) -> Result<BTreeMap<Box<str>, Media>, Failure> {
     let form = &mut visit.form;
-    // A draft of version 0.6 has a link without the checkbox.
+    // A stored draft may have a link without the checkbox.
     if !form.contains(FILES_OF) && (form.has("column.header") || form.has("parameters.header")) {
         form.set(USES_LINKS, "on");
     }

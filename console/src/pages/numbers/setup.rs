@@ -140,15 +140,6 @@ pub(crate) async fn pair(visit: &Visit) -> Outcome {
     visit.redirect(&format!("/console/numbers/{}", visit.id))
 }
 
-/// A code of the list `step`.
-fn state_of(check: &InstanceCheck) -> &str {
-    match &check.state {
-        Some(state) => state.as_str(),
-        None if check.ok => "done",
-        None => "open",
-    }
-}
-
 async fn lead_to_checklist<R: Route<Data = InstanceDetail>>(
     visit: &Visit,
     call: Call<R>,

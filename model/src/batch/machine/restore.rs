@@ -9,19 +9,12 @@ use crate::batch::hours::LocalHours;
 use crate::batch::{BatchRecord, CommandEffect};
 use crate::people::zone::Zone;
 use crate::problem::{self, Problem};
-use crate::restore::earlier::FormerBatch;
-use crate::restore::{Doubt, RestoreHold};
+use crate::restore::RestoreHold;
 use crate::time::Timestamp;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum RestoreStep {
-    Adopt {
-        former: Box<FormerBatch>,
-        is_retried: bool,
-    },
-    Release {
-        resend: bool,
-    },
+    Release { resend: bool },
     Confirm,
 }
 
@@ -31,18 +24,6 @@ impl RestoreStep {
             return CommandEffect::Unchanged;
         };
         match self {
-            Self::Adopt { former, is_retried } => {
-                record.life.adopt(&former.life);
-                if *is_retried {
-                    record.life.doubt = Some(Doubt {
-                        is_retried: true,
-                        ..Doubt::default()
-                    });
-                }
-                (record.name, record.start_at) = (former.name.clone(), former.start_at);
-                record.has_zones |= former.rules.needs_zones();
-                record.rules = former.rules.clone();
-            }
             Self::Release { resend } => record.life.release(*resend, now),
             Self::Confirm => record.life.confirm(now),
         }
@@ -108,12 +89,5 @@ impl BatchRecord {
             self.auto_retry = theirs.auto_retry;
         }
         self
-    }
-}
-
-impl FormerBatch {
-    /// Notes that the backup lacks rows. They may be uploaded again only if none of them was sent.
-    pub const fn lose_rows(&mut self) {
-        self.life.sealed = self.life.started_at.is_some();
     }
 }

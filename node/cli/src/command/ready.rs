@@ -87,7 +87,8 @@ mod tests {
             "held": { "ok": true, "detail": "no" },
         });
 
-        let readiness = sample(json!({ "ready": false, "checks": checks, "durability": "" }));
+        let readiness =
+            sample(json!({ "ready": false, "checks": checks, "durability": "", "duties": [] }));
 
         assert_eq!(failures(&readiness), ["store: read only: the disk is full"]);
     }

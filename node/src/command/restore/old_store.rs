@@ -238,8 +238,6 @@ async fn requests(
             let body = CarryOverRequests {
                 account_id,
                 requests: some.to_vec(),
-                batches: Vec::new(),
-                paused: Vec::new(),
             };
             let reply = client.call(CarryOver::call(Fields::of_body(&body))).await;
             total.add(reply.context(INTERRUPTED)?.data);

@@ -33,10 +33,6 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "carry_over carry_over_part note_source",
     ),
     (
-        "Only the command of version 0.4 calls them.",
-        "list_waiting carry_over_outcomes",
-    ),
-    (
         "It writes one row, on which no message and no consent depends.",
         "dismiss_reply",
     ),
@@ -134,7 +130,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     call("create_instance", 1).body(r#"{"instance_name":"number-$serial"}"#).view("/instances id").audit("instance.created"),
     call("update_instance", 1).of("$instance").body(r#"{"instance_name":"number-$serial"}"#).view("/instances instance_name").audit("instance.updated"),
     call("delete_instance", 2).of("$instance").view("/instances id").audit("instance.deleted"),
-    call("set_pacing", 1).of("$instance").body(r#"{"rate":{"count":3,"per":"second"}}"#).view("/instances/$instance/pacing rate").audit("instance.paced"),
+    call("update_instance", 1).of("$instance").body(r#"{"pacing":{"rate":{"count":3,"per":"second"}}}"#).view("/instances/$instance/pacing rate").audit("instance.updated"),
     call("pause_instance", 1).of("$instance").view("/instances/$instance paused").audit("instance.paused"),
     call("resume_instance", 2).of("$instance").view("/instances/$instance paused").audit("instance.resumed"),
     call("disconnect_instance", 1).of("$instance").audit("instance.disconnected"),

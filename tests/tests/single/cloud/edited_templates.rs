@@ -303,23 +303,29 @@ async fn request_without_language_keeps_its_language() -> Result<()> {
 async fn campaign_that_cannot_start_is_posted_and_in_the_status() -> Result<()> {
     let scenario = changes::start().await?;
     let customer = &scenario.customer;
-    let alarm = Bot::register(customer, json!({ "events": ["batch.not_started"] })).await?;
-    let earlier = Bot::register(customer, json!({ "events": ["batch.progress"] })).await?;
+    let events = json!({ "events": ["batch.not_started", "batch.progress"] });
+    let alarm = Bot::register(customer, events).await?;
     draft(&scenario, 1, json!({})).await;
     edit(&scenario, REWORDED, "APPROVED").await;
 
     let schedule = format!("campaign update visits --start-at {}", in_seconds(2));
     scenario.run_command(&schedule, &[]).await?;
 
-    for (bot, kind) in [(alarm, "batch.not_started"), (earlier, "batch.progress")] {
-        let post = bot.posts(1).await.remove(0);
-        assert_eq!(post["type"], kind);
-        assert_eq!(
-            post["data"]["start_refusal"]["code"],
-            code::TEMPLATE_EDITED_SINCE
-        );
-        assert_eq!(bot.deliveries(customer, 1).await[0]["event"], kind);
-    }
+    let post = alarm.posts(1).await.remove(0);
+    assert_eq!(post["type"], "batch.not_started");
+    assert_eq!(
+        post["data"]["start_refusal"]["code"],
+        code::TEMPLATE_EDITED_SINCE
+    );
+    let deliveries = alarm.deliveries(customer, 1).await;
+    let kinds = Vec::from_iter(
+        deliveries
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|delivery| &delivery["event"]),
+    );
+    assert_eq!(kinds, ["batch.not_started"]);
     let status = scenario.run_command("status", &[]).await?;
     assert!(status.contains("campaign visits ("), "{status}");
     Ok(())

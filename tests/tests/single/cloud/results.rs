@@ -152,27 +152,18 @@ async fn reported_amounts_and_single_messages_count_in_the_totals() -> Result<()
             "amount": "0.02", "currency": "USD", "is_reported": true,
         })
     );
-    let (account, path) = (
-        scenario.account.id,
-        "/overview/period?since=2020-01-01T00:00:00Z",
+    let totals = scenario.customer.must_get("/stats").await;
+    let fields = [
+        "billable",
+        "reported",
+        "estimate",
+        "currency",
+        "other_currencies",
+    ];
+    assert_eq!(
+        json!(fields.map(|field| &totals["cost"][field])),
+        json!([6, 5, "0.04", "SAR", [{ "estimate": "0.10", "currency": "USD" }]])
     );
-    let period = scenario
-        .operator
-        .dashboard(account, Method::GET, path, None);
-    let period = period.await.expect_status(200).data();
-    for totals in [scenario.customer.must_get("/stats").await, period] {
-        let fields = [
-            "billable",
-            "reported",
-            "estimate",
-            "currency",
-            "other_currencies",
-        ];
-        assert_eq!(
-            json!(fields.map(|field| &totals["cost"][field])),
-            json!([6, 5, "0.04", "SAR", [{ "estimate": "0.10", "currency": "USD" }]])
-        );
-    }
     Ok(())
 }
 

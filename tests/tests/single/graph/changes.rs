@@ -254,6 +254,7 @@ async fn quote_by_user_id_names_the_id_that_the_program_knows() -> Result<()> {
     let stored = customer.inbound().await;
     assert_eq!(stored[1]["reply_to"], id);
     assert_eq!(stored[0]["target"], stored[2]["id"]);
+    assert_eq!(stored[0]["reply_to"], json!(null));
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! Users of an account: creation, changes and removal.
 
 use zajil_actors_runtime::rows::{Change, Kept, Personal, TypedTable};
-use zajil_model::access::password::{MAX_PASSWORD, MIN_PASSWORD};
+use zajil_model::access::password::{MAX_PASSWORD, MIN_PASSWORD, is_easy_to_guess};
 use zajil_model::id::{AccountId, UserId};
 use zajil_model::problem;
 use zajil_storage::{RowWrite, Table, WriteResult};
@@ -79,9 +79,18 @@ pub fn check_user(email: &str, name: Option<&str>, password: &str) -> Vec<Direct
     let checks = [
         check_email(&normal_email(email)),
         name.map_or(Ok(()), |name| check_length("name", name, 1, MAX_NAME)),
-        check_length("password", password, MIN_PASSWORD, MAX_PASSWORD),
+        check_new_password(password, email),
     ];
     checks.into_iter().filter_map(Result::err).collect()
+}
+
+/// Only a new password is judged. A stored one signs in, however weak it is.
+fn check_new_password(password: &str, email: &str) -> Result<(), DirectoryError> {
+    check_length("password", password, MIN_PASSWORD, MAX_PASSWORD)?;
+    if is_easy_to_guess(password, email) {
+        return Err(problem::password_weak().at("password").into());
+    }
+    Ok(())
 }
 
 fn check_email(email: &str) -> Result<(), DirectoryError> {
@@ -188,7 +197,9 @@ impl AccessDirectory<'_> {
         }
         let mut hash = None;
         if let Some(password) = change.password {
-            check_length("password", password, MIN_PASSWORD, MAX_PASSWORD)?;
+            // The update below reports a user who does not exist.
+            let email = self.user(account, id).await?.map(|user| user.email);
+            check_new_password(password, &email.unwrap_or_default())?;
             hash = Some(self.hash_password(password).await?);
         }
         let put = |user: &mut User| {

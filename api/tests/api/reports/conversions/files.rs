@@ -65,7 +65,7 @@ async fn local_spreadsheets_follow_the_language_of_the_account() {
         ),
         ("/stats/report.csv".to_owned(), ",149.50,"),
         (format!("{of_campaign}excel_local"), ";149,50;"),
-        (format!("{of_campaign}excel_semicolon"), ";\"'149.50\";"),
+        (format!("{of_campaign}excel_semicolon"), ";149,50;"),
         (
             "/suppressions/export?format=excel_local".to_owned(),
             "\";\"",

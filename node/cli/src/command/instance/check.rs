@@ -22,7 +22,7 @@ pub(super) async fn run(client: &NodeClient, instance: &str, json: bool) -> Resu
 
 /// Formats a check, with its remedy on a line of its own.
 fn describe(check: &InstanceCheck) -> String {
-    let is_doubtful = check.state == Some(CheckState::Doubtful) || check.remedy.is_some();
+    let is_doubtful = check.state == CheckState::Doubtful || check.remedy.is_some();
     let state = match (check.ok, is_doubtful) {
         (true, false) => "ok     ",
         (true, true) => "warning",

@@ -178,6 +178,7 @@ mod tests {
     fn payment_problem_is_shown_without_an_end() {
         let hold = json!({
             "scope": "account", "reason": "payment_required", "channel_code": 7, "until": TIME,
+            "is_open_ended": true,
         });
 
         let problems = of_instance(&instance(&json!({ "holds": [hold] })));

@@ -149,11 +149,11 @@ impl Shop {
                 .replace(['{', '}'], "");
             Vec::from_iter(ids.iter().map(|id| format!("{before}/{id}{after}")))
         };
-        let document = self.browser.get("/openapi.json").await.json();
+        let document = self.browser.get("/openapi/dashboard.json").await.json();
         let routes = document["paths"].as_object().expect("routes").iter();
         let routes = routes
             .filter(|(_, methods)| methods["get"].is_object())
-            .filter_map(|(path, _)| path.strip_prefix("/api/v1/dashboard"))
+            .map(|(path, _)| path.as_str())
             .chain(["/batches/{id}/report.csv?columns=list"]);
         let mut shown = Vec::new();
         for path in routes.flat_map(paths_of) {

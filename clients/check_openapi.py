@@ -45,11 +45,9 @@ def main() -> None:
             "dashboard": node.api.call("GET", "/openapi/dashboard.json"),
             "operations": node.operations.call("GET", "/openapi/operations.json"),
         }
-        # This one has the requests of the first two, with the names of version 0.1.
-        released = node.api.call("GET", "/openapi.json")
         faults = [
             fault
-            for document in [released, *documents.values()]
+            for document in documents.values()
             for fault in invalid_examples(document)
         ]
         sent = [

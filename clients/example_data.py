@@ -68,7 +68,7 @@ class Scene:
             if callable(need):
                 need(self)
 
-    def channel(self, needs: list["Need"]) -> Json:
+    def channel(self, needs: list[Need]) -> Json:
         if "cloud" in needs:
             cloud = {"transport": "cloud", "transport_settings": CLOUD_SETTINGS}
             return cloud | {"secrets": self.node.secrets}

@@ -57,7 +57,7 @@ class Client:
     def post(self, path: str, body: Any = None, media_type: str = JSON) -> Any:
         return self.call("POST", path, body, media_type).get("data")
 
-    def with_header(self, name: str, value: str) -> "Client":
+    def with_header(self, name: str, value: str) -> Client:
         return replace(self, headers=self.headers | {name: value})
 
 
@@ -125,7 +125,7 @@ def wait_for(subject: str, read: Callable[[], Any]) -> Any:
 def responds(client: Client, path: str) -> bool:
     try:
         client.call("GET", path)
-    except (ConnectionError, Failed):
+    except ConnectionError, Failed:
         return False
     return True
 

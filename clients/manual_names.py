@@ -13,4 +13,7 @@ WORDS = {**FIELDS, "suppression": "opt_out", "suppressions": "opt_outs"}
 
 
 def method_name(name: str) -> str:
+    # The API has its own `get_campaign`, which includes the retries.
+    if name == "get_batch":
+        return name
     return "_".join(WORDS.get(word, word) for word in name.split("_"))

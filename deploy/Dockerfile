@@ -38,7 +38,7 @@ VOLUME /var/lib/zajil
 EXPOSE 8080 8081
 # Some platforms route nothing to an unhealthy container, but a STOP must arrive even while the
 # database is down or the disk is full. Some also replace such a container, so the start period is
-# long enough for an upgrade that waits for older nodes and converts data. The first success ends it.
+# long enough for an upgrade that waits for older nodes or converts data. A success ends it.
 HEALTHCHECK --interval=10s --start-period=24h CMD ["zajil", "ready", "--callbacks"]
 ENTRYPOINT ["zajil"]
 CMD ["serve", "--listen", "0.0.0.0:8080", "--operations-listen", "0.0.0.0:8081"]

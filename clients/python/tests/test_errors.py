@@ -1,4 +1,4 @@
-"""Every failed request is a `ZajilError`, and keeps the class that it had in version 0.2."""
+"""Every failed request is a `ZajilError`."""
 
 import pickle
 import socket
@@ -47,14 +47,14 @@ def test_refusal_of_a_proxy_has_no_error_code():
 
 
 @pytest.mark.parametrize(
-    ("answer", "released"),
+    ("answer", "cause"),
     [(LOST, MaxRetryError), (CUT, MaxRetryError), (BROKEN_DOWNLOAD, ProtocolError)],
 )
-def test_broken_connection_keeps_the_class_of_urllib3(answer, released):
+def test_broken_connection_keeps_the_class_of_urllib3(answer, cause):
     error = error_of(answer)
 
     assert isinstance(error, NoResponseError)
-    assert isinstance(error, released)
+    assert isinstance(error, cause)
     assert not isinstance(error, ApiException)
     assert facts(error) == (None, None, {}, None)
 

@@ -51,6 +51,26 @@ def test_field_beside_a_body_is_refused():
         )
 
 
+def test_optional_argument_by_position_is_refused():
+    with FakeZajil((201, SENT)) as zajil, pytest.raises(ValueError, match="positional"):
+        Client(zajil.url, "sk_live_test").messages.send_message(
+            SendMessage(**HELLO), "order-4711"
+        )
+
+    assert zajil.requests == []
+
+
+def test_campaign_is_read_with_its_retries():
+    with FakeZajil(*[(404, failure("not_found"))] * 2) as zajil:
+        campaigns = Client(zajil.url, "sk_live_test").campaigns
+        for read in campaigns.get_campaign, campaigns.get_batch:
+            with pytest.raises(ZajilError):
+                read(7)
+
+    paths = [request.path.removeprefix("/integration/v1") for request in zajil.requests]
+    assert paths == ["/overview/batches/7", "/batches/7"]
+
+
 def test_nested_dictionary_has_the_names_of_the_api():
     key = {"remoteJid": "966501234567@s.whatsapp.net", "fromMe": False, "id": "A"}
     with FakeZajil((422, failure("validation"))) as zajil, pytest.raises(ZajilError):

@@ -9,10 +9,10 @@ import pytest
 from fake_zajil import FakeZajil
 
 from zajil import (
+    BatchInput,
     Client,
-    NewBatch,
-    NewWebhook,
     SendMessage,
+    WebhookInput,
     WebhookTest,
     ZajilError,
     verify_webhook,
@@ -37,7 +37,7 @@ def test_each_message_is_delivered_once(tmp_path):
 
     sent = client.messages.send_message(hello).data
     batch = client.batches.create_batch(
-        NewBatch(name="Python", instance="my-instance", content="Hi {{name}}")
+        BatchInput(name="Python", instance="my-instance", content="Hi {{name}}")
     ).data
     uploaded = client.upload_list(batch.id, guests)
     client.batches.start_batch(batch.id)
@@ -69,7 +69,7 @@ def test_webhook_gets_a_signed_event_once():
     client = Client(URL, KEY)
     with FakeZajil((200, {})) as receiver:
         webhook = client.webhooks.create_webhook(
-            NewWebhook(url=receiver.url, events=["endpoint.test"])
+            WebhookInput(url=receiver.url, events=["endpoint.test"])
         ).data
         client.webhooks.test_webhook(webhook.id, WebhookTest())
 

@@ -1,6 +1,6 @@
 """Tests of the verification of webhooks."""
 
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from standardwebhooks import Webhook
@@ -26,21 +26,21 @@ def signed(time):
 
 @pytest.mark.parametrize("verify", [verify_event, verify_webhook])
 def test_signed_event_is_returned(verify):
-    event = verify(BODY, signed(datetime.now(timezone.utc)), SECRET)
+    event = verify(BODY, signed(datetime.now(UTC)), SECRET)
 
     assert event["type"] == "message.read"
     assert event["data"] == {"status": "read"}
 
 
 def test_changed_event_is_refused():
-    headers = signed(datetime.now(timezone.utc))
+    headers = signed(datetime.now(UTC))
 
     with pytest.raises(WebhookVerificationError):
         verify_webhook(BODY.replace(b"read", b"sent"), headers, SECRET)
 
 
 def test_old_event_is_refused():
-    headers = signed(datetime.now(timezone.utc) - timedelta(minutes=6))
+    headers = signed(datetime.now(UTC) - timedelta(minutes=6))
 
     with pytest.raises(WebhookVerificationError):
         verify_webhook(BODY, headers, SECRET)
@@ -48,7 +48,7 @@ def test_old_event_is_refused():
 
 def test_signature_equals_that_of_zajil():
     # The example of the Standard Webhooks specification. A test of the server uses it, too.
-    time = datetime.fromtimestamp(1_614_265_330, timezone.utc)
+    time = datetime.fromtimestamp(1_614_265_330, UTC)
     body = b'{"test": 2432232314}'
 
     signature = Webhook(SECRET).sign("msg_p5jXN8AQM9LWM0D4loKWxJek", time, body)

@@ -1,8 +1,7 @@
 """Calls for mypy, which also fails if a `type: ignore` has nothing to ignore. They never run."""
 
 import io
-
-from typing_extensions import assert_type
+from typing import assert_type
 
 from zajil import (
     AsyncClient,
@@ -19,7 +18,10 @@ from zajil import (
 def blocking(client: Client) -> None:
     send = client.messages.send_message
     assert_type(send(instance="shop", priority="high").data.message_id, int)
-    assert_type(send(SendMessage(instance="shop"), "key").data.message_id, int)
+    hello = SendMessage(instance="shop")
+    assert_type(send(hello, idempotency_key="key").data.message_id, int)
+    send(hello, "key")  # type: ignore[call-overload]
+    assert_type(client.campaigns.get_campaign(7).data.is_merged, bool)
     assert_type(next(client.messages.iter_messages(status="failed")), Message)
     assert_type(client.upload_media(io.BytesIO()), Media)
     assert_type(client.campaigns.create_campaign(name="a", number="b").data.id, int)

@@ -1,4 +1,4 @@
-// Every failed request is a `ZajilError`, and keeps the class that it had in version 0.2.
+// Every failed request is a `ZajilError`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -27,3 +27,14 @@ test("names of the manual become those of the API", async () => {
 		/give only one/,
 	);
 });
+
+test("a campaign is read with its retries", async () => {
+	await using zajil = await FakeZajil.start([200, SENT], [200, SENT]);
+	const { campaigns } = new Client(zajil.url, "sk_live_test");
+
+	await campaigns.getCampaign({ id: 7 });
+	await campaigns.getBatch({ id: 7 });
+
+	assert.match(zajil.requests[0].url, /v1\/overview\/batches\/7$/);
+	assert.match(zajil.requests[1].url, /v1\/batches\/7$/);
+});

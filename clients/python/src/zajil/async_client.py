@@ -1,11 +1,8 @@
 """Client for asyncio. It runs a `Client` in threads, so that both behave alike."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
-
-from typing_extensions import Self
+from typing import Self
 
 from zajil.client import MAX_CHANGES, Client, is_caught_up
 from zajil.generated import models, resources

@@ -1,7 +1,5 @@
 """Client of Zajil's Integration API that repeats requests safely."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal

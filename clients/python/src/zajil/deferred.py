@@ -3,11 +3,9 @@
 import functools
 import importlib
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import pydantic
-
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 def import_on_use(package: dict[str, Any], modules: dict[str, str]) -> None:
@@ -26,7 +24,7 @@ def import_on_use(package: dict[str, Any], modules: dict[str, str]) -> None:
     package.update(__getattr__=load, __dir__=lambda: sorted({*package, *modules}))
 
 
-def validate_call(method: Method) -> Method:
+def validate_call[Method: Callable[..., Any]](method: Method) -> Method:
     validated = functools.cache(lambda: pydantic.validate_call(method))
 
     @functools.wraps(method)

@@ -2,14 +2,12 @@
 
 import inspect
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel
 
-Result = TypeVar("Result")
 
-
-def call_with_fields(
+def call_with_fields[Result](
     method: Callable[..., Result],
     model: type[BaseModel],
     args: tuple[Any, ...],

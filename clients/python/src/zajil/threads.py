@@ -4,16 +4,13 @@ import asyncio
 import contextvars
 from collections.abc import Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, ParamSpec, TypeVar
-
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
+from typing import Any
 
 
 class Threads(ThreadPoolExecutor):
     """Threads of one client. In those of asyncio, long retries would hold up name look-ups."""
 
-    def wrap(
+    def wrap[**Arguments, Result](
         self, function: Callable[Arguments, Result]
     ) -> Callable[Arguments, Coroutine[Any, Any, Result]]:
         """Returns `function` as a coroutine function. It sees the caller's context variables."""

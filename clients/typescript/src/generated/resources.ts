@@ -34,8 +34,6 @@ export class BatchesResource extends api.BatchesApi {
 
     readonly previewCampaign = this.previewBatch;
 
-    readonly getCampaign = this.getBatch;
-
     readonly updateCampaign = this.updateBatch;
 
     readonly acceptCampaignTemplate = this.acceptBatchTemplate;
@@ -88,8 +86,6 @@ export class BatchesResource extends api.BatchesApi {
     readonly listCampaignProgress = this.listBatchProgress;
 
     readonly iterCampaignProgress = this.iterBatchProgress;
-
-    readonly getCampaignWithRetries = this.getBatchWithRetries;
 }
 
 export class ContactsResource extends api.ContactsApi {

@@ -48,6 +48,7 @@ __all__ = [
     "BatchCopy",
     "BatchDetail",
     "BatchDetailResponse",
+    "BatchInput",
     "BatchPage",
     "BatchPageResponse",
     "BatchPause",
@@ -76,6 +77,7 @@ __all__ = [
     "Changes",
     "ChangesResponse",
     "ChannelTemplate",
+    "ChannelTemplateInput",
     "ChannelTemplateListResponse",
     "ChannelTemplateResponse",
     "ChannelWarning",
@@ -97,6 +99,7 @@ __all__ = [
     "ContactGroupListResponse",
     "ContactGroupName",
     "ContactGroupResponse",
+    "ContactInput",
     "ContactPage",
     "ContactPageResponse",
     "ContactProgress",
@@ -214,14 +217,6 @@ __all__ = [
     "MessageType",
     "NamedChannelTemplate",
     "NamedStopButton",
-    "NewBatch",
-    "NewChannelTemplate",
-    "NewContact",
-    "NewRetry",
-    "NewStopButton",
-    "NewSuppression",
-    "NewTemplate",
-    "NewWebhook",
     "NumbersToCheck",
     "OnAmbiguous",
     "OnInvalid",
@@ -277,6 +272,7 @@ __all__ = [
     "ReportDay",
     "ReportFigures",
     "ReportInstance",
+    "RetryInput",
     "RetryOption",
     "RetryPreview",
     "RetryPreviewResponse",
@@ -313,7 +309,9 @@ __all__ = [
     "StatusStep",
     "StopButton",
     "StopButtonChoice",
+    "StopButtonInput",
     "Suppression",
+    "SuppressionInput",
     "SuppressionPage",
     "SuppressionPageResponse",
     "SuppressionResponse",
@@ -322,6 +320,7 @@ __all__ = [
     "TemplateAcceptance",
     "TemplateCategory",
     "TemplateChange",
+    "TemplateInput",
     "TemplatePage",
     "TemplatePageResponse",
     "TemplateResponse",
@@ -352,6 +351,7 @@ __all__ = [
     "WebhookDeliveryPageResponse",
     "WebhookFormat",
     "WebhookGap",
+    "WebhookInput",
     "WebhookPage",
     "WebhookPageResponse",
     "WebhookResend",
@@ -391,657 +391,327 @@ from zajil.generated.exceptions import ConflictException as ConflictException
 from zajil.generated.exceptions import UnprocessableEntityException as UnprocessableEntityException
 
 # import models into sdk package
+lazy from zajil.generated.models.answer_column import AnswerColumn as AnswerColumn
+lazy from zajil.generated.models.attributed_by import AttributedBy as AttributedBy
+lazy from zajil.generated.models.audience import Audience as Audience
+lazy from zajil.generated.models.audience_check import AudienceCheck as AudienceCheck
+lazy from zajil.generated.models.audience_mode import AudienceMode as AudienceMode
+lazy from zajil.generated.models.audience_preview_request import AudiencePreviewRequest as AudiencePreviewRequest
+lazy from zajil.generated.models.auto_pause import AutoPause as AutoPause
+lazy from zajil.generated.models.ban import Ban as Ban
+lazy from zajil.generated.models.batch import Batch as Batch
+lazy from zajil.generated.models.batch_change import BatchChange as BatchChange
+lazy from zajil.generated.models.batch_copy import BatchCopy as BatchCopy
+lazy from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
+lazy from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
+lazy from zajil.generated.models.batch_input import BatchInput as BatchInput
+lazy from zajil.generated.models.batch_page import BatchPage as BatchPage
+lazy from zajil.generated.models.batch_page_response import BatchPageResponse as BatchPageResponse
+lazy from zajil.generated.models.batch_pause import BatchPause as BatchPause
+lazy from zajil.generated.models.batch_phase import BatchPhase as BatchPhase
+lazy from zajil.generated.models.batch_replacement import BatchReplacement as BatchReplacement
+lazy from zajil.generated.models.batch_start import BatchStart as BatchStart
+lazy from zajil.generated.models.batch_state import BatchState as BatchState
+lazy from zajil.generated.models.batch_template import BatchTemplate as BatchTemplate
+lazy from zajil.generated.models.batch_test import BatchTest as BatchTest
+lazy from zajil.generated.models.batch_wait import BatchWait as BatchWait
+lazy from zajil.generated.models.bulk_message import BulkMessage as BulkMessage
+lazy from zajil.generated.models.bulk_result import BulkResult as BulkResult
+lazy from zajil.generated.models.bulk_sent import BulkSent as BulkSent
+lazy from zajil.generated.models.bulk_sent_response import BulkSentResponse as BulkSentResponse
+lazy from zajil.generated.models.button_body import ButtonBody as ButtonBody
+lazy from zajil.generated.models.button_taps import ButtonTaps as ButtonTaps
+lazy from zajil.generated.models.campaign_detail import CampaignDetail as CampaignDetail
+lazy from zajil.generated.models.campaign_detail_response import CampaignDetailResponse as CampaignDetailResponse
+lazy from zajil.generated.models.change import Change as Change
+lazy from zajil.generated.models.change_reason import ChangeReason as ChangeReason
+lazy from zajil.generated.models.change_scope import ChangeScope as ChangeScope
+lazy from zajil.generated.models.change_status import ChangeStatus as ChangeStatus
+lazy from zajil.generated.models.change_type import ChangeType as ChangeType
+lazy from zajil.generated.models.changed_column import ChangedColumn as ChangedColumn
+lazy from zajil.generated.models.changed_template import ChangedTemplate as ChangedTemplate
+lazy from zajil.generated.models.changes import Changes as Changes
+lazy from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
+lazy from zajil.generated.models.channel_template import ChannelTemplate as ChannelTemplate
+lazy from zajil.generated.models.channel_template_input import ChannelTemplateInput as ChannelTemplateInput
+lazy from zajil.generated.models.channel_template_list_response import ChannelTemplateListResponse as ChannelTemplateListResponse
+lazy from zajil.generated.models.channel_template_response import ChannelTemplateResponse as ChannelTemplateResponse
+lazy from zajil.generated.models.channel_warning import ChannelWarning as ChannelWarning
+lazy from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
+lazy from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
+lazy from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
+lazy from zajil.generated.models.close_reason import CloseReason as CloseReason
+lazy from zajil.generated.models.column_deletion import ColumnDeletion as ColumnDeletion
+lazy from zajil.generated.models.column_summary import ColumnSummary as ColumnSummary
+lazy from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut as ConfirmedOptOut
+lazy from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
+lazy from zajil.generated.models.contact import Contact as Contact
+lazy from zajil.generated.models.contact_answer import ContactAnswer as ContactAnswer
+lazy from zajil.generated.models.contact_body import ContactBody as ContactBody
+lazy from zajil.generated.models.contact_change import ContactChange as ContactChange
+lazy from zajil.generated.models.contact_column_names import ContactColumnNames as ContactColumnNames
+lazy from zajil.generated.models.contact_column_names_response import ContactColumnNamesResponse as ContactColumnNamesResponse
+lazy from zajil.generated.models.contact_group import ContactGroup as ContactGroup
+lazy from zajil.generated.models.contact_group_list_response import ContactGroupListResponse as ContactGroupListResponse
+lazy from zajil.generated.models.contact_group_name import ContactGroupName as ContactGroupName
+lazy from zajil.generated.models.contact_group_response import ContactGroupResponse as ContactGroupResponse
+lazy from zajil.generated.models.contact_input import ContactInput as ContactInput
+lazy from zajil.generated.models.contact_page import ContactPage as ContactPage
+lazy from zajil.generated.models.contact_page_response import ContactPageResponse as ContactPageResponse
+lazy from zajil.generated.models.contact_progress import ContactProgress as ContactProgress
+lazy from zajil.generated.models.contact_progress_response import ContactProgressResponse as ContactProgressResponse
+lazy from zajil.generated.models.contact_response import ContactResponse as ContactResponse
+lazy from zajil.generated.models.contact_scan import ContactScan as ContactScan
+lazy from zajil.generated.models.contact_scan_response import ContactScanResponse as ContactScanResponse
+lazy from zajil.generated.models.contact_selection import ContactSelection as ContactSelection
+lazy from zajil.generated.models.conversion_event import ConversionEvent as ConversionEvent
+lazy from zajil.generated.models.conversion_events import ConversionEvents as ConversionEvents
+lazy from zajil.generated.models.conversion_figures import ConversionFigures as ConversionFigures
+lazy from zajil.generated.models.conversion_outcome import ConversionOutcome as ConversionOutcome
+lazy from zajil.generated.models.conversion_report import ConversionReport as ConversionReport
+lazy from zajil.generated.models.conversion_report_response import ConversionReportResponse as ConversionReportResponse
+lazy from zajil.generated.models.conversion_status import ConversionStatus as ConversionStatus
+lazy from zajil.generated.models.conversion_type import ConversionType as ConversionType
+lazy from zajil.generated.models.cost import Cost as Cost
+lazy from zajil.generated.models.cost_item import CostItem as CostItem
+lazy from zajil.generated.models.cost_sum import CostSum as CostSum
+lazy from zajil.generated.models.counted_batch import CountedBatch as CountedBatch
+lazy from zajil.generated.models.counted_batches import CountedBatches as CountedBatches
+lazy from zajil.generated.models.counted_batches_response import CountedBatchesResponse as CountedBatchesResponse
+lazy from zajil.generated.models.current_key import CurrentKey as CurrentKey
+lazy from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
+lazy from zajil.generated.models.date_order import DateOrder as DateOrder
+lazy from zajil.generated.models.declared_stop_button import DeclaredStopButton as DeclaredStopButton
+lazy from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse as DeclaredStopButtonListResponse
+lazy from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse as DeclaredStopButtonResponse
+lazy from zajil.generated.models.deleted_instance import DeletedInstance as DeletedInstance
+lazy from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
+lazy from zajil.generated.models.delivery_fault import DeliveryFault as DeliveryFault
+lazy from zajil.generated.models.delivery_result import DeliveryResult as DeliveryResult
+lazy from zajil.generated.models.direction import Direction as Direction
+lazy from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
+lazy from zajil.generated.models.dismissed_opt_out import DismissedOptOut as DismissedOptOut
+lazy from zajil.generated.models.done import Done as Done
+lazy from zajil.generated.models.doubtful_opt_out import DoubtfulOptOut as DoubtfulOptOut
+lazy from zajil.generated.models.doubtful_opt_outs import DoubtfulOptOuts as DoubtfulOptOuts
+lazy from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse as DoubtfulOptOutsResponse
+lazy from zajil.generated.models.duplicates import Duplicates as Duplicates
+lazy from zajil.generated.models.earlier_rows import EarlierRows as EarlierRows
+lazy from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
+lazy from zajil.generated.models.equal_refusals import EqualRefusals as EqualRefusals
+lazy from zajil.generated.models.erasure import Erasure as Erasure
+lazy from zajil.generated.models.erasure_response import ErasureResponse as ErasureResponse
+lazy from zajil.generated.models.error_cause import ErrorCause as ErrorCause
+lazy from zajil.generated.models.error_code import ErrorCode as ErrorCode
+lazy from zajil.generated.models.event_type import EventType as EventType
+lazy from zajil.generated.models.excluded_rows import ExcludedRows as ExcludedRows
+lazy from zajil.generated.models.exclusion import Exclusion as Exclusion
+lazy from zajil.generated.models.failed_rows import FailedRows as FailedRows
+lazy from zajil.generated.models.failure import Failure as Failure
+lazy from zajil.generated.models.failure_reason import FailureReason as FailureReason
+lazy from zajil.generated.models.fallback_value import FallbackValue as FallbackValue
+lazy from zajil.generated.models.fault_cause import FaultCause as FaultCause
+lazy from zajil.generated.models.file_status import FileStatus as FileStatus
+lazy from zajil.generated.models.first_contacts import FirstContacts as FirstContacts
+lazy from zajil.generated.models.first_sync import FirstSync as FirstSync
+lazy from zajil.generated.models.first_sync_state import FirstSyncState as FirstSyncState
+lazy from zajil.generated.models.group import Group as Group
+lazy from zajil.generated.models.group_list_response import GroupListResponse as GroupListResponse
+lazy from zajil.generated.models.group_response import GroupResponse as GroupResponse
+lazy from zajil.generated.models.hidden_rows import HiddenRows as HiddenRows
+lazy from zajil.generated.models.hold import Hold as Hold
+lazy from zajil.generated.models.hold_scope import HoldScope as HoldScope
+lazy from zajil.generated.models.imported import Imported as Imported
+lazy from zajil.generated.models.imported_contacts import ImportedContacts as ImportedContacts
+lazy from zajil.generated.models.imported_response import ImportedResponse as ImportedResponse
+lazy from zajil.generated.models.inbound import Inbound as Inbound
+lazy from zajil.generated.models.inbound_choice import InboundChoice as InboundChoice
+lazy from zajil.generated.models.inbound_file import InboundFile as InboundFile
+lazy from zajil.generated.models.inbound_page import InboundPage as InboundPage
+lazy from zajil.generated.models.inbound_page_response import InboundPageResponse as InboundPageResponse
+lazy from zajil.generated.models.inbound_response import InboundResponse as InboundResponse
+lazy from zajil.generated.models.inbound_sender import InboundSender as InboundSender
+lazy from zajil.generated.models.instance import Instance as Instance
+lazy from zajil.generated.models.instance_detail import InstanceDetail as InstanceDetail
+lazy from zajil.generated.models.instance_detail_response import InstanceDetailResponse as InstanceDetailResponse
+lazy from zajil.generated.models.instance_list_response import InstanceListResponse as InstanceListResponse
+lazy from zajil.generated.models.instance_name import InstanceName as InstanceName
+lazy from zajil.generated.models.instance_stats import InstanceStats as InstanceStats
+lazy from zajil.generated.models.instance_status import InstanceStatus as InstanceStatus
+lazy from zajil.generated.models.instance_status_response import InstanceStatusResponse as InstanceStatusResponse
+lazy from zajil.generated.models.language_results import LanguageResults as LanguageResults
+lazy from zajil.generated.models.lifted_opt_out import LiftedOptOut as LiftedOptOut
+lazy from zajil.generated.models.list_format import ListFormat as ListFormat
+lazy from zajil.generated.models.list_row import ListRow as ListRow
+lazy from zajil.generated.models.list_section import ListSection as ListSection
+lazy from zajil.generated.models.matching_contacts import MatchingContacts as MatchingContacts
+lazy from zajil.generated.models.me import Me as Me
+lazy from zajil.generated.models.me_response import MeResponse as MeResponse
+lazy from zajil.generated.models.media import Media as Media
+lazy from zajil.generated.models.media_choice import MediaChoice as MediaChoice
+lazy from zajil.generated.models.media_kind import MediaKind as MediaKind
+lazy from zajil.generated.models.media_response import MediaResponse as MediaResponse
+lazy from zajil.generated.models.members_changed import MembersChanged as MembersChanged
+lazy from zajil.generated.models.members_changed_response import MembersChangedResponse as MembersChangedResponse
+lazy from zajil.generated.models.message import Message as Message
+lazy from zajil.generated.models.message_conversions import MessageConversions as MessageConversions
+lazy from zajil.generated.models.message_cost import MessageCost as MessageCost
+lazy from zajil.generated.models.message_delay import MessageDelay as MessageDelay
+lazy from zajil.generated.models.message_detail import MessageDetail as MessageDetail
+lazy from zajil.generated.models.message_detail_response import MessageDetailResponse as MessageDetailResponse
+lazy from zajil.generated.models.message_edit import MessageEdit as MessageEdit
+lazy from zajil.generated.models.message_failure import MessageFailure as MessageFailure
+lazy from zajil.generated.models.message_key import MessageKey as MessageKey
+lazy from zajil.generated.models.message_list_response import MessageListResponse as MessageListResponse
+lazy from zajil.generated.models.message_page import MessagePage as MessagePage
+lazy from zajil.generated.models.message_page_response import MessagePageResponse as MessagePageResponse
+lazy from zajil.generated.models.message_priority import MessagePriority as MessagePriority
+lazy from zajil.generated.models.message_status import MessageStatus as MessageStatus
+lazy from zajil.generated.models.message_status_response import MessageStatusResponse as MessageStatusResponse
+lazy from zajil.generated.models.message_statuses import MessageStatuses as MessageStatuses
+lazy from zajil.generated.models.message_statuses_response import MessageStatusesResponse as MessageStatusesResponse
+lazy from zajil.generated.models.message_type import MessageType as MessageType
+lazy from zajil.generated.models.named_channel_template import NamedChannelTemplate as NamedChannelTemplate
+lazy from zajil.generated.models.named_stop_button import NamedStopButton as NamedStopButton
+lazy from zajil.generated.models.numbers_to_check import NumbersToCheck as NumbersToCheck
+lazy from zajil.generated.models.on_ambiguous import OnAmbiguous as OnAmbiguous
+lazy from zajil.generated.models.on_invalid import OnInvalid as OnInvalid
+lazy from zajil.generated.models.opt_in_column import OptInColumn as OptInColumn
+lazy from zajil.generated.models.opt_out_decision import OptOutDecision as OptOutDecision
+lazy from zajil.generated.models.opt_out_decision_response import OptOutDecisionResponse as OptOutDecisionResponse
+lazy from zajil.generated.models.opt_out_scope import OptOutScope as OptOutScope
+lazy from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
+lazy from zajil.generated.models.option_votes import OptionVotes as OptionVotes
+lazy from zajil.generated.models.overruling_column import OverrulingColumn as OverrulingColumn
+lazy from zajil.generated.models.pacing import Pacing as Pacing
+lazy from zajil.generated.models.page_link import PageLink as PageLink
+lazy from zajil.generated.models.participant import Participant as Participant
+lazy from zajil.generated.models.pause_cause import PauseCause as PauseCause
+lazy from zajil.generated.models.pause_rule import PauseRule as PauseRule
+lazy from zajil.generated.models.paused_by import PausedBy as PausedBy
+lazy from zajil.generated.models.period_report import PeriodReport as PeriodReport
+lazy from zajil.generated.models.period_report_response import PeriodReportResponse as PeriodReportResponse
+lazy from zajil.generated.models.permission import Permission as Permission
+lazy from zajil.generated.models.person_detail import PersonDetail as PersonDetail
+lazy from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
+lazy from zajil.generated.models.person_export import PersonExport as PersonExport
+lazy from zajil.generated.models.person_export_response import PersonExportResponse as PersonExportResponse
+lazy from zajil.generated.models.person_message import PersonMessage as PersonMessage
+lazy from zajil.generated.models.person_request import PersonRequest as PersonRequest
+lazy from zajil.generated.models.person_row import PersonRow as PersonRow
+lazy from zajil.generated.models.planned_retry import PlannedRetry as PlannedRetry
+lazy from zajil.generated.models.poll import Poll as Poll
+lazy from zajil.generated.models.pong import Pong as Pong
+lazy from zajil.generated.models.possible_opt_out import PossibleOptOut as PossibleOptOut
+lazy from zajil.generated.models.possible_opt_out_page import PossibleOptOutPage as PossibleOptOutPage
+lazy from zajil.generated.models.possible_opt_out_page_response import PossibleOptOutPageResponse as PossibleOptOutPageResponse
+lazy from zajil.generated.models.preview import Preview as Preview
+lazy from zajil.generated.models.preview_counts import PreviewCounts as PreviewCounts
+lazy from zajil.generated.models.preview_language import PreviewLanguage as PreviewLanguage
+lazy from zajil.generated.models.preview_response import PreviewResponse as PreviewResponse
+lazy from zajil.generated.models.price_category import PriceCategory as PriceCategory
+lazy from zajil.generated.models.priority import Priority as Priority
+lazy from zajil.generated.models.purpose import Purpose as Purpose
+lazy from zajil.generated.models.queue_depth import QueueDepth as QueueDepth
+lazy from zajil.generated.models.rate import Rate as Rate
+lazy from zajil.generated.models.rate_unit import RateUnit as RateUnit
+lazy from zajil.generated.models.receiver_answer import ReceiverAnswer as ReceiverAnswer
+lazy from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse as ReceiverAnswerResponse
+lazy from zajil.generated.models.refused_row import RefusedRow as RefusedRow
+lazy from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
+lazy from zajil.generated.models.report_amount import ReportAmount as ReportAmount
+lazy from zajil.generated.models.report_batch import ReportBatch as ReportBatch
+lazy from zajil.generated.models.report_category import ReportCategory as ReportCategory
+lazy from zajil.generated.models.report_comparison import ReportComparison as ReportComparison
+lazy from zajil.generated.models.report_cost import ReportCost as ReportCost
+lazy from zajil.generated.models.report_country import ReportCountry as ReportCountry
+lazy from zajil.generated.models.report_day import ReportDay as ReportDay
+lazy from zajil.generated.models.report_figures import ReportFigures as ReportFigures
+lazy from zajil.generated.models.report_instance import ReportInstance as ReportInstance
+lazy from zajil.generated.models.retry_input import RetryInput as RetryInput
+lazy from zajil.generated.models.retry_option import RetryOption as RetryOption
+lazy from zajil.generated.models.retry_preview import RetryPreview as RetryPreview
+lazy from zajil.generated.models.retry_preview_response import RetryPreviewResponse as RetryPreviewResponse
+lazy from zajil.generated.models.revenue_sum import RevenueSum as RevenueSum
+lazy from zajil.generated.models.row_outcome import RowOutcome as RowOutcome
+lazy from zajil.generated.models.sample import Sample as Sample
+lazy from zajil.generated.models.sample_button import SampleButton as SampleButton
+lazy from zajil.generated.models.sample_file import SampleFile as SampleFile
+lazy from zajil.generated.models.send_bulk import SendBulk as SendBulk
+lazy from zajil.generated.models.send_buttons import SendButtons as SendButtons
+lazy from zajil.generated.models.send_contact import SendContact as SendContact
+lazy from zajil.generated.models.send_list import SendList as SendList
+lazy from zajil.generated.models.send_location import SendLocation as SendLocation
+lazy from zajil.generated.models.send_media import SendMedia as SendMedia
+lazy from zajil.generated.models.send_message import SendMessage as SendMessage
+lazy from zajil.generated.models.send_poll import SendPoll as SendPoll
+lazy from zajil.generated.models.send_raw import SendRaw as SendRaw
+lazy from zajil.generated.models.send_reaction import SendReaction as SendReaction
+lazy from zajil.generated.models.send_template import SendTemplate as SendTemplate
+lazy from zajil.generated.models.sending_hours import SendingHours as SendingHours
+lazy from zajil.generated.models.sending_window import SendingWindow as SendingWindow
+lazy from zajil.generated.models.sent_message import SentMessage as SentMessage
+lazy from zajil.generated.models.sent_message_response import SentMessageResponse as SentMessageResponse
+lazy from zajil.generated.models.sent_poll import SentPoll as SentPoll
+lazy from zajil.generated.models.sent_poll_response import SentPollResponse as SentPollResponse
+lazy from zajil.generated.models.sent_reaction import SentReaction as SentReaction
+lazy from zajil.generated.models.sent_reaction_response import SentReactionResponse as SentReactionResponse
+lazy from zajil.generated.models.sent_text import SentText as SentText
+lazy from zajil.generated.models.sent_text_response import SentTextResponse as SentTextResponse
+lazy from zajil.generated.models.stats import Stats as Stats
+lazy from zajil.generated.models.stats_response import StatsResponse as StatsResponse
+lazy from zajil.generated.models.status import Status as Status
+lazy from zajil.generated.models.status_events import StatusEvents as StatusEvents
+lazy from zajil.generated.models.status_step import StatusStep as StatusStep
+lazy from zajil.generated.models.stop_button import StopButton as StopButton
+lazy from zajil.generated.models.stop_button_choice import StopButtonChoice as StopButtonChoice
+lazy from zajil.generated.models.stop_button_input import StopButtonInput as StopButtonInput
+lazy from zajil.generated.models.suppression import Suppression as Suppression
+lazy from zajil.generated.models.suppression_input import SuppressionInput as SuppressionInput
+lazy from zajil.generated.models.suppression_page import SuppressionPage as SuppressionPage
+lazy from zajil.generated.models.suppression_page_response import SuppressionPageResponse as SuppressionPageResponse
+lazy from zajil.generated.models.suppression_response import SuppressionResponse as SuppressionResponse
+lazy from zajil.generated.models.sync_templates import SyncTemplates as SyncTemplates
+lazy from zajil.generated.models.template import Template as Template
+lazy from zajil.generated.models.template_acceptance import TemplateAcceptance as TemplateAcceptance
+lazy from zajil.generated.models.template_category import TemplateCategory as TemplateCategory
+lazy from zajil.generated.models.template_change import TemplateChange as TemplateChange
+lazy from zajil.generated.models.template_input import TemplateInput as TemplateInput
+lazy from zajil.generated.models.template_page import TemplatePage as TemplatePage
+lazy from zajil.generated.models.template_page_response import TemplatePageResponse as TemplatePageResponse
+lazy from zajil.generated.models.template_response import TemplateResponse as TemplateResponse
+lazy from zajil.generated.models.template_status import TemplateStatus as TemplateStatus
+lazy from zajil.generated.models.test_message import TestMessage as TestMessage
+lazy from zajil.generated.models.test_message_list_response import TestMessageListResponse as TestMessageListResponse
+lazy from zajil.generated.models.time_zone_rows import TimeZoneRows as TimeZoneRows
+lazy from zajil.generated.models.translation_values import TranslationValues as TranslationValues
+lazy from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
+lazy from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
+lazy from zajil.generated.models.typing_state import TypingState as TypingState
+lazy from zajil.generated.models.uncompared_cells import UncomparedCells as UncomparedCells
+lazy from zajil.generated.models.upload_result import UploadResult as UploadResult
+lazy from zajil.generated.models.upload_result_response import UploadResultResponse as UploadResultResponse
+lazy from zajil.generated.models.user import User as User
+lazy from zajil.generated.models.value_count import ValueCount as ValueCount
+lazy from zajil.generated.models.voter import Voter as Voter
+lazy from zajil.generated.models.votes import Votes as Votes
+lazy from zajil.generated.models.votes_response import VotesResponse as VotesResponse
+lazy from zajil.generated.models.wait import Wait as Wait
+lazy from zajil.generated.models.wait_cause import WaitCause as WaitCause
+lazy from zajil.generated.models.wait_reason import WaitReason as WaitReason
+lazy from zajil.generated.models.warning_kind import WarningKind as WarningKind
+lazy from zajil.generated.models.webhook import Webhook as Webhook
+lazy from zajil.generated.models.webhook_change import WebhookChange as WebhookChange
+lazy from zajil.generated.models.webhook_delivery import WebhookDelivery as WebhookDelivery
+lazy from zajil.generated.models.webhook_delivery_page import WebhookDeliveryPage as WebhookDeliveryPage
+lazy from zajil.generated.models.webhook_delivery_page_response import WebhookDeliveryPageResponse as WebhookDeliveryPageResponse
+lazy from zajil.generated.models.webhook_format import WebhookFormat as WebhookFormat
+lazy from zajil.generated.models.webhook_gap import WebhookGap as WebhookGap
+lazy from zajil.generated.models.webhook_input import WebhookInput as WebhookInput
+lazy from zajil.generated.models.webhook_page import WebhookPage as WebhookPage
+lazy from zajil.generated.models.webhook_page_response import WebhookPageResponse as WebhookPageResponse
+lazy from zajil.generated.models.webhook_resend import WebhookResend as WebhookResend
+lazy from zajil.generated.models.webhook_response import WebhookResponse as WebhookResponse
+lazy from zajil.generated.models.webhook_test import WebhookTest as WebhookTest
+lazy from zajil.generated.models.weekday import Weekday as Weekday
 
-from typing import TYPE_CHECKING
-from zajil.deferred import import_on_use
-
-if TYPE_CHECKING:
-    from zajil.generated.models.answer_column import AnswerColumn as AnswerColumn
-    from zajil.generated.models.attributed_by import AttributedBy as AttributedBy
-    from zajil.generated.models.audience import Audience as Audience
-    from zajil.generated.models.audience_check import AudienceCheck as AudienceCheck
-    from zajil.generated.models.audience_mode import AudienceMode as AudienceMode
-    from zajil.generated.models.audience_preview_request import AudiencePreviewRequest as AudiencePreviewRequest
-    from zajil.generated.models.auto_pause import AutoPause as AutoPause
-    from zajil.generated.models.ban import Ban as Ban
-    from zajil.generated.models.batch import Batch as Batch
-    from zajil.generated.models.batch_change import BatchChange as BatchChange
-    from zajil.generated.models.batch_copy import BatchCopy as BatchCopy
-    from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
-    from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
-    from zajil.generated.models.batch_page import BatchPage as BatchPage
-    from zajil.generated.models.batch_page_response import BatchPageResponse as BatchPageResponse
-    from zajil.generated.models.batch_pause import BatchPause as BatchPause
-    from zajil.generated.models.batch_phase import BatchPhase as BatchPhase
-    from zajil.generated.models.batch_replacement import BatchReplacement as BatchReplacement
-    from zajil.generated.models.batch_start import BatchStart as BatchStart
-    from zajil.generated.models.batch_state import BatchState as BatchState
-    from zajil.generated.models.batch_template import BatchTemplate as BatchTemplate
-    from zajil.generated.models.batch_test import BatchTest as BatchTest
-    from zajil.generated.models.batch_wait import BatchWait as BatchWait
-    from zajil.generated.models.bulk_message import BulkMessage as BulkMessage
-    from zajil.generated.models.bulk_result import BulkResult as BulkResult
-    from zajil.generated.models.bulk_sent import BulkSent as BulkSent
-    from zajil.generated.models.bulk_sent_response import BulkSentResponse as BulkSentResponse
-    from zajil.generated.models.button_body import ButtonBody as ButtonBody
-    from zajil.generated.models.button_taps import ButtonTaps as ButtonTaps
-    from zajil.generated.models.campaign_detail import CampaignDetail as CampaignDetail
-    from zajil.generated.models.campaign_detail_response import CampaignDetailResponse as CampaignDetailResponse
-    from zajil.generated.models.change import Change as Change
-    from zajil.generated.models.change_reason import ChangeReason as ChangeReason
-    from zajil.generated.models.change_scope import ChangeScope as ChangeScope
-    from zajil.generated.models.change_status import ChangeStatus as ChangeStatus
-    from zajil.generated.models.change_type import ChangeType as ChangeType
-    from zajil.generated.models.changed_column import ChangedColumn as ChangedColumn
-    from zajil.generated.models.changed_template import ChangedTemplate as ChangedTemplate
-    from zajil.generated.models.changes import Changes as Changes
-    from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
-    from zajil.generated.models.channel_template import ChannelTemplate as ChannelTemplate
-    from zajil.generated.models.channel_template_list_response import ChannelTemplateListResponse as ChannelTemplateListResponse
-    from zajil.generated.models.channel_template_response import ChannelTemplateResponse as ChannelTemplateResponse
-    from zajil.generated.models.channel_warning import ChannelWarning as ChannelWarning
-    from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
-    from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
-    from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
-    from zajil.generated.models.close_reason import CloseReason as CloseReason
-    from zajil.generated.models.column_deletion import ColumnDeletion as ColumnDeletion
-    from zajil.generated.models.column_summary import ColumnSummary as ColumnSummary
-    from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut as ConfirmedOptOut
-    from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
-    from zajil.generated.models.contact import Contact as Contact
-    from zajil.generated.models.contact_answer import ContactAnswer as ContactAnswer
-    from zajil.generated.models.contact_body import ContactBody as ContactBody
-    from zajil.generated.models.contact_change import ContactChange as ContactChange
-    from zajil.generated.models.contact_column_names import ContactColumnNames as ContactColumnNames
-    from zajil.generated.models.contact_column_names_response import ContactColumnNamesResponse as ContactColumnNamesResponse
-    from zajil.generated.models.contact_group import ContactGroup as ContactGroup
-    from zajil.generated.models.contact_group_list_response import ContactGroupListResponse as ContactGroupListResponse
-    from zajil.generated.models.contact_group_name import ContactGroupName as ContactGroupName
-    from zajil.generated.models.contact_group_response import ContactGroupResponse as ContactGroupResponse
-    from zajil.generated.models.contact_page import ContactPage as ContactPage
-    from zajil.generated.models.contact_page_response import ContactPageResponse as ContactPageResponse
-    from zajil.generated.models.contact_progress import ContactProgress as ContactProgress
-    from zajil.generated.models.contact_progress_response import ContactProgressResponse as ContactProgressResponse
-    from zajil.generated.models.contact_response import ContactResponse as ContactResponse
-    from zajil.generated.models.contact_scan import ContactScan as ContactScan
-    from zajil.generated.models.contact_scan_response import ContactScanResponse as ContactScanResponse
-    from zajil.generated.models.contact_selection import ContactSelection as ContactSelection
-    from zajil.generated.models.conversion_event import ConversionEvent as ConversionEvent
-    from zajil.generated.models.conversion_events import ConversionEvents as ConversionEvents
-    from zajil.generated.models.conversion_figures import ConversionFigures as ConversionFigures
-    from zajil.generated.models.conversion_outcome import ConversionOutcome as ConversionOutcome
-    from zajil.generated.models.conversion_report import ConversionReport as ConversionReport
-    from zajil.generated.models.conversion_report_response import ConversionReportResponse as ConversionReportResponse
-    from zajil.generated.models.conversion_status import ConversionStatus as ConversionStatus
-    from zajil.generated.models.conversion_type import ConversionType as ConversionType
-    from zajil.generated.models.cost import Cost as Cost
-    from zajil.generated.models.cost_item import CostItem as CostItem
-    from zajil.generated.models.cost_sum import CostSum as CostSum
-    from zajil.generated.models.counted_batch import CountedBatch as CountedBatch
-    from zajil.generated.models.counted_batches import CountedBatches as CountedBatches
-    from zajil.generated.models.counted_batches_response import CountedBatchesResponse as CountedBatchesResponse
-    from zajil.generated.models.current_key import CurrentKey as CurrentKey
-    from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
-    from zajil.generated.models.date_order import DateOrder as DateOrder
-    from zajil.generated.models.declared_stop_button import DeclaredStopButton as DeclaredStopButton
-    from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse as DeclaredStopButtonListResponse
-    from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse as DeclaredStopButtonResponse
-    from zajil.generated.models.deleted_instance import DeletedInstance as DeletedInstance
-    from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
-    from zajil.generated.models.delivery_fault import DeliveryFault as DeliveryFault
-    from zajil.generated.models.delivery_result import DeliveryResult as DeliveryResult
-    from zajil.generated.models.direction import Direction as Direction
-    from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
-    from zajil.generated.models.dismissed_opt_out import DismissedOptOut as DismissedOptOut
-    from zajil.generated.models.done import Done as Done
-    from zajil.generated.models.doubtful_opt_out import DoubtfulOptOut as DoubtfulOptOut
-    from zajil.generated.models.doubtful_opt_outs import DoubtfulOptOuts as DoubtfulOptOuts
-    from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse as DoubtfulOptOutsResponse
-    from zajil.generated.models.duplicates import Duplicates as Duplicates
-    from zajil.generated.models.earlier_rows import EarlierRows as EarlierRows
-    from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
-    from zajil.generated.models.equal_refusals import EqualRefusals as EqualRefusals
-    from zajil.generated.models.erasure import Erasure as Erasure
-    from zajil.generated.models.erasure_response import ErasureResponse as ErasureResponse
-    from zajil.generated.models.error_cause import ErrorCause as ErrorCause
-    from zajil.generated.models.error_code import ErrorCode as ErrorCode
-    from zajil.generated.models.event_type import EventType as EventType
-    from zajil.generated.models.excluded_rows import ExcludedRows as ExcludedRows
-    from zajil.generated.models.exclusion import Exclusion as Exclusion
-    from zajil.generated.models.failed_rows import FailedRows as FailedRows
-    from zajil.generated.models.failure import Failure as Failure
-    from zajil.generated.models.failure_reason import FailureReason as FailureReason
-    from zajil.generated.models.fallback_value import FallbackValue as FallbackValue
-    from zajil.generated.models.fault_cause import FaultCause as FaultCause
-    from zajil.generated.models.file_status import FileStatus as FileStatus
-    from zajil.generated.models.first_contacts import FirstContacts as FirstContacts
-    from zajil.generated.models.first_sync import FirstSync as FirstSync
-    from zajil.generated.models.first_sync_state import FirstSyncState as FirstSyncState
-    from zajil.generated.models.group import Group as Group
-    from zajil.generated.models.group_list_response import GroupListResponse as GroupListResponse
-    from zajil.generated.models.group_response import GroupResponse as GroupResponse
-    from zajil.generated.models.hidden_rows import HiddenRows as HiddenRows
-    from zajil.generated.models.hold import Hold as Hold
-    from zajil.generated.models.hold_scope import HoldScope as HoldScope
-    from zajil.generated.models.imported import Imported as Imported
-    from zajil.generated.models.imported_contacts import ImportedContacts as ImportedContacts
-    from zajil.generated.models.imported_response import ImportedResponse as ImportedResponse
-    from zajil.generated.models.inbound import Inbound as Inbound
-    from zajil.generated.models.inbound_choice import InboundChoice as InboundChoice
-    from zajil.generated.models.inbound_file import InboundFile as InboundFile
-    from zajil.generated.models.inbound_page import InboundPage as InboundPage
-    from zajil.generated.models.inbound_page_response import InboundPageResponse as InboundPageResponse
-    from zajil.generated.models.inbound_response import InboundResponse as InboundResponse
-    from zajil.generated.models.inbound_sender import InboundSender as InboundSender
-    from zajil.generated.models.instance import Instance as Instance
-    from zajil.generated.models.instance_detail import InstanceDetail as InstanceDetail
-    from zajil.generated.models.instance_detail_response import InstanceDetailResponse as InstanceDetailResponse
-    from zajil.generated.models.instance_list_response import InstanceListResponse as InstanceListResponse
-    from zajil.generated.models.instance_name import InstanceName as InstanceName
-    from zajil.generated.models.instance_stats import InstanceStats as InstanceStats
-    from zajil.generated.models.instance_status import InstanceStatus as InstanceStatus
-    from zajil.generated.models.instance_status_response import InstanceStatusResponse as InstanceStatusResponse
-    from zajil.generated.models.language_results import LanguageResults as LanguageResults
-    from zajil.generated.models.lifted_opt_out import LiftedOptOut as LiftedOptOut
-    from zajil.generated.models.list_format import ListFormat as ListFormat
-    from zajil.generated.models.list_row import ListRow as ListRow
-    from zajil.generated.models.list_section import ListSection as ListSection
-    from zajil.generated.models.matching_contacts import MatchingContacts as MatchingContacts
-    from zajil.generated.models.me import Me as Me
-    from zajil.generated.models.me_response import MeResponse as MeResponse
-    from zajil.generated.models.media import Media as Media
-    from zajil.generated.models.media_choice import MediaChoice as MediaChoice
-    from zajil.generated.models.media_kind import MediaKind as MediaKind
-    from zajil.generated.models.media_response import MediaResponse as MediaResponse
-    from zajil.generated.models.members_changed import MembersChanged as MembersChanged
-    from zajil.generated.models.members_changed_response import MembersChangedResponse as MembersChangedResponse
-    from zajil.generated.models.message import Message as Message
-    from zajil.generated.models.message_conversions import MessageConversions as MessageConversions
-    from zajil.generated.models.message_cost import MessageCost as MessageCost
-    from zajil.generated.models.message_delay import MessageDelay as MessageDelay
-    from zajil.generated.models.message_detail import MessageDetail as MessageDetail
-    from zajil.generated.models.message_detail_response import MessageDetailResponse as MessageDetailResponse
-    from zajil.generated.models.message_edit import MessageEdit as MessageEdit
-    from zajil.generated.models.message_failure import MessageFailure as MessageFailure
-    from zajil.generated.models.message_key import MessageKey as MessageKey
-    from zajil.generated.models.message_list_response import MessageListResponse as MessageListResponse
-    from zajil.generated.models.message_page import MessagePage as MessagePage
-    from zajil.generated.models.message_page_response import MessagePageResponse as MessagePageResponse
-    from zajil.generated.models.message_priority import MessagePriority as MessagePriority
-    from zajil.generated.models.message_status import MessageStatus as MessageStatus
-    from zajil.generated.models.message_status_response import MessageStatusResponse as MessageStatusResponse
-    from zajil.generated.models.message_statuses import MessageStatuses as MessageStatuses
-    from zajil.generated.models.message_statuses_response import MessageStatusesResponse as MessageStatusesResponse
-    from zajil.generated.models.message_type import MessageType as MessageType
-    from zajil.generated.models.named_channel_template import NamedChannelTemplate as NamedChannelTemplate
-    from zajil.generated.models.named_stop_button import NamedStopButton as NamedStopButton
-    from zajil.generated.models.new_batch import NewBatch as NewBatch
-    from zajil.generated.models.new_channel_template import NewChannelTemplate as NewChannelTemplate
-    from zajil.generated.models.new_contact import NewContact as NewContact
-    from zajil.generated.models.new_retry import NewRetry as NewRetry
-    from zajil.generated.models.new_stop_button import NewStopButton as NewStopButton
-    from zajil.generated.models.new_suppression import NewSuppression as NewSuppression
-    from zajil.generated.models.new_template import NewTemplate as NewTemplate
-    from zajil.generated.models.new_webhook import NewWebhook as NewWebhook
-    from zajil.generated.models.numbers_to_check import NumbersToCheck as NumbersToCheck
-    from zajil.generated.models.on_ambiguous import OnAmbiguous as OnAmbiguous
-    from zajil.generated.models.on_invalid import OnInvalid as OnInvalid
-    from zajil.generated.models.opt_in_column import OptInColumn as OptInColumn
-    from zajil.generated.models.opt_out_decision import OptOutDecision as OptOutDecision
-    from zajil.generated.models.opt_out_decision_response import OptOutDecisionResponse as OptOutDecisionResponse
-    from zajil.generated.models.opt_out_scope import OptOutScope as OptOutScope
-    from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
-    from zajil.generated.models.option_votes import OptionVotes as OptionVotes
-    from zajil.generated.models.overruling_column import OverrulingColumn as OverrulingColumn
-    from zajil.generated.models.pacing import Pacing as Pacing
-    from zajil.generated.models.page_link import PageLink as PageLink
-    from zajil.generated.models.participant import Participant as Participant
-    from zajil.generated.models.pause_cause import PauseCause as PauseCause
-    from zajil.generated.models.pause_rule import PauseRule as PauseRule
-    from zajil.generated.models.paused_by import PausedBy as PausedBy
-    from zajil.generated.models.period_report import PeriodReport as PeriodReport
-    from zajil.generated.models.period_report_response import PeriodReportResponse as PeriodReportResponse
-    from zajil.generated.models.permission import Permission as Permission
-    from zajil.generated.models.person_detail import PersonDetail as PersonDetail
-    from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
-    from zajil.generated.models.person_export import PersonExport as PersonExport
-    from zajil.generated.models.person_export_response import PersonExportResponse as PersonExportResponse
-    from zajil.generated.models.person_message import PersonMessage as PersonMessage
-    from zajil.generated.models.person_request import PersonRequest as PersonRequest
-    from zajil.generated.models.person_row import PersonRow as PersonRow
-    from zajil.generated.models.planned_retry import PlannedRetry as PlannedRetry
-    from zajil.generated.models.poll import Poll as Poll
-    from zajil.generated.models.pong import Pong as Pong
-    from zajil.generated.models.possible_opt_out import PossibleOptOut as PossibleOptOut
-    from zajil.generated.models.possible_opt_out_page import PossibleOptOutPage as PossibleOptOutPage
-    from zajil.generated.models.possible_opt_out_page_response import PossibleOptOutPageResponse as PossibleOptOutPageResponse
-    from zajil.generated.models.preview import Preview as Preview
-    from zajil.generated.models.preview_counts import PreviewCounts as PreviewCounts
-    from zajil.generated.models.preview_language import PreviewLanguage as PreviewLanguage
-    from zajil.generated.models.preview_response import PreviewResponse as PreviewResponse
-    from zajil.generated.models.price_category import PriceCategory as PriceCategory
-    from zajil.generated.models.priority import Priority as Priority
-    from zajil.generated.models.purpose import Purpose as Purpose
-    from zajil.generated.models.queue_depth import QueueDepth as QueueDepth
-    from zajil.generated.models.rate import Rate as Rate
-    from zajil.generated.models.rate_unit import RateUnit as RateUnit
-    from zajil.generated.models.receiver_answer import ReceiverAnswer as ReceiverAnswer
-    from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse as ReceiverAnswerResponse
-    from zajil.generated.models.refused_row import RefusedRow as RefusedRow
-    from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
-    from zajil.generated.models.report_amount import ReportAmount as ReportAmount
-    from zajil.generated.models.report_batch import ReportBatch as ReportBatch
-    from zajil.generated.models.report_category import ReportCategory as ReportCategory
-    from zajil.generated.models.report_comparison import ReportComparison as ReportComparison
-    from zajil.generated.models.report_cost import ReportCost as ReportCost
-    from zajil.generated.models.report_country import ReportCountry as ReportCountry
-    from zajil.generated.models.report_day import ReportDay as ReportDay
-    from zajil.generated.models.report_figures import ReportFigures as ReportFigures
-    from zajil.generated.models.report_instance import ReportInstance as ReportInstance
-    from zajil.generated.models.retry_option import RetryOption as RetryOption
-    from zajil.generated.models.retry_preview import RetryPreview as RetryPreview
-    from zajil.generated.models.retry_preview_response import RetryPreviewResponse as RetryPreviewResponse
-    from zajil.generated.models.revenue_sum import RevenueSum as RevenueSum
-    from zajil.generated.models.row_outcome import RowOutcome as RowOutcome
-    from zajil.generated.models.sample import Sample as Sample
-    from zajil.generated.models.sample_button import SampleButton as SampleButton
-    from zajil.generated.models.sample_file import SampleFile as SampleFile
-    from zajil.generated.models.send_bulk import SendBulk as SendBulk
-    from zajil.generated.models.send_buttons import SendButtons as SendButtons
-    from zajil.generated.models.send_contact import SendContact as SendContact
-    from zajil.generated.models.send_list import SendList as SendList
-    from zajil.generated.models.send_location import SendLocation as SendLocation
-    from zajil.generated.models.send_media import SendMedia as SendMedia
-    from zajil.generated.models.send_message import SendMessage as SendMessage
-    from zajil.generated.models.send_poll import SendPoll as SendPoll
-    from zajil.generated.models.send_raw import SendRaw as SendRaw
-    from zajil.generated.models.send_reaction import SendReaction as SendReaction
-    from zajil.generated.models.send_template import SendTemplate as SendTemplate
-    from zajil.generated.models.sending_hours import SendingHours as SendingHours
-    from zajil.generated.models.sending_window import SendingWindow as SendingWindow
-    from zajil.generated.models.sent_message import SentMessage as SentMessage
-    from zajil.generated.models.sent_message_response import SentMessageResponse as SentMessageResponse
-    from zajil.generated.models.sent_poll import SentPoll as SentPoll
-    from zajil.generated.models.sent_poll_response import SentPollResponse as SentPollResponse
-    from zajil.generated.models.sent_reaction import SentReaction as SentReaction
-    from zajil.generated.models.sent_reaction_response import SentReactionResponse as SentReactionResponse
-    from zajil.generated.models.sent_text import SentText as SentText
-    from zajil.generated.models.sent_text_response import SentTextResponse as SentTextResponse
-    from zajil.generated.models.stats import Stats as Stats
-    from zajil.generated.models.stats_response import StatsResponse as StatsResponse
-    from zajil.generated.models.status import Status as Status
-    from zajil.generated.models.status_events import StatusEvents as StatusEvents
-    from zajil.generated.models.status_step import StatusStep as StatusStep
-    from zajil.generated.models.stop_button import StopButton as StopButton
-    from zajil.generated.models.stop_button_choice import StopButtonChoice as StopButtonChoice
-    from zajil.generated.models.suppression import Suppression as Suppression
-    from zajil.generated.models.suppression_page import SuppressionPage as SuppressionPage
-    from zajil.generated.models.suppression_page_response import SuppressionPageResponse as SuppressionPageResponse
-    from zajil.generated.models.suppression_response import SuppressionResponse as SuppressionResponse
-    from zajil.generated.models.sync_templates import SyncTemplates as SyncTemplates
-    from zajil.generated.models.template import Template as Template
-    from zajil.generated.models.template_acceptance import TemplateAcceptance as TemplateAcceptance
-    from zajil.generated.models.template_category import TemplateCategory as TemplateCategory
-    from zajil.generated.models.template_change import TemplateChange as TemplateChange
-    from zajil.generated.models.template_page import TemplatePage as TemplatePage
-    from zajil.generated.models.template_page_response import TemplatePageResponse as TemplatePageResponse
-    from zajil.generated.models.template_response import TemplateResponse as TemplateResponse
-    from zajil.generated.models.template_status import TemplateStatus as TemplateStatus
-    from zajil.generated.models.test_message import TestMessage as TestMessage
-    from zajil.generated.models.test_message_list_response import TestMessageListResponse as TestMessageListResponse
-    from zajil.generated.models.time_zone_rows import TimeZoneRows as TimeZoneRows
-    from zajil.generated.models.translation_values import TranslationValues as TranslationValues
-    from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
-    from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
-    from zajil.generated.models.typing_state import TypingState as TypingState
-    from zajil.generated.models.uncompared_cells import UncomparedCells as UncomparedCells
-    from zajil.generated.models.upload_result import UploadResult as UploadResult
-    from zajil.generated.models.upload_result_response import UploadResultResponse as UploadResultResponse
-    from zajil.generated.models.user import User as User
-    from zajil.generated.models.value_count import ValueCount as ValueCount
-    from zajil.generated.models.voter import Voter as Voter
-    from zajil.generated.models.votes import Votes as Votes
-    from zajil.generated.models.votes_response import VotesResponse as VotesResponse
-    from zajil.generated.models.wait import Wait as Wait
-    from zajil.generated.models.wait_cause import WaitCause as WaitCause
-    from zajil.generated.models.wait_reason import WaitReason as WaitReason
-    from zajil.generated.models.warning_kind import WarningKind as WarningKind
-    from zajil.generated.models.webhook import Webhook as Webhook
-    from zajil.generated.models.webhook_change import WebhookChange as WebhookChange
-    from zajil.generated.models.webhook_delivery import WebhookDelivery as WebhookDelivery
-    from zajil.generated.models.webhook_delivery_page import WebhookDeliveryPage as WebhookDeliveryPage
-    from zajil.generated.models.webhook_delivery_page_response import WebhookDeliveryPageResponse as WebhookDeliveryPageResponse
-    from zajil.generated.models.webhook_format import WebhookFormat as WebhookFormat
-    from zajil.generated.models.webhook_gap import WebhookGap as WebhookGap
-    from zajil.generated.models.webhook_page import WebhookPage as WebhookPage
-    from zajil.generated.models.webhook_page_response import WebhookPageResponse as WebhookPageResponse
-    from zajil.generated.models.webhook_resend import WebhookResend as WebhookResend
-    from zajil.generated.models.webhook_response import WebhookResponse as WebhookResponse
-    from zajil.generated.models.webhook_test import WebhookTest as WebhookTest
-    from zajil.generated.models.weekday import Weekday as Weekday
-
-import_on_use(globals(), {
-    'AnswerColumn': 'zajil.generated.models.answer_column',
-    'AttributedBy': 'zajil.generated.models.attributed_by',
-    'Audience': 'zajil.generated.models.audience',
-    'AudienceCheck': 'zajil.generated.models.audience_check',
-    'AudienceMode': 'zajil.generated.models.audience_mode',
-    'AudiencePreviewRequest': 'zajil.generated.models.audience_preview_request',
-    'AutoPause': 'zajil.generated.models.auto_pause',
-    'Ban': 'zajil.generated.models.ban',
-    'Batch': 'zajil.generated.models.batch',
-    'BatchChange': 'zajil.generated.models.batch_change',
-    'BatchCopy': 'zajil.generated.models.batch_copy',
-    'BatchDetail': 'zajil.generated.models.batch_detail',
-    'BatchDetailResponse': 'zajil.generated.models.batch_detail_response',
-    'BatchPage': 'zajil.generated.models.batch_page',
-    'BatchPageResponse': 'zajil.generated.models.batch_page_response',
-    'BatchPause': 'zajil.generated.models.batch_pause',
-    'BatchPhase': 'zajil.generated.models.batch_phase',
-    'BatchReplacement': 'zajil.generated.models.batch_replacement',
-    'BatchStart': 'zajil.generated.models.batch_start',
-    'BatchState': 'zajil.generated.models.batch_state',
-    'BatchTemplate': 'zajil.generated.models.batch_template',
-    'BatchTest': 'zajil.generated.models.batch_test',
-    'BatchWait': 'zajil.generated.models.batch_wait',
-    'BulkMessage': 'zajil.generated.models.bulk_message',
-    'BulkResult': 'zajil.generated.models.bulk_result',
-    'BulkSent': 'zajil.generated.models.bulk_sent',
-    'BulkSentResponse': 'zajil.generated.models.bulk_sent_response',
-    'ButtonBody': 'zajil.generated.models.button_body',
-    'ButtonTaps': 'zajil.generated.models.button_taps',
-    'CampaignDetail': 'zajil.generated.models.campaign_detail',
-    'CampaignDetailResponse': 'zajil.generated.models.campaign_detail_response',
-    'Change': 'zajil.generated.models.change',
-    'ChangeReason': 'zajil.generated.models.change_reason',
-    'ChangeScope': 'zajil.generated.models.change_scope',
-    'ChangeStatus': 'zajil.generated.models.change_status',
-    'ChangeType': 'zajil.generated.models.change_type',
-    'ChangedColumn': 'zajil.generated.models.changed_column',
-    'ChangedTemplate': 'zajil.generated.models.changed_template',
-    'Changes': 'zajil.generated.models.changes',
-    'ChangesResponse': 'zajil.generated.models.changes_response',
-    'ChannelTemplate': 'zajil.generated.models.channel_template',
-    'ChannelTemplateListResponse': 'zajil.generated.models.channel_template_list_response',
-    'ChannelTemplateResponse': 'zajil.generated.models.channel_template_response',
-    'ChannelWarning': 'zajil.generated.models.channel_warning',
-    'ChatQuota': 'zajil.generated.models.chat_quota',
-    'CheckedNumber': 'zajil.generated.models.checked_number',
-    'CheckedNumberListResponse': 'zajil.generated.models.checked_number_list_response',
-    'CloseReason': 'zajil.generated.models.close_reason',
-    'ColumnDeletion': 'zajil.generated.models.column_deletion',
-    'ColumnSummary': 'zajil.generated.models.column_summary',
-    'ConfirmedOptOut': 'zajil.generated.models.confirmed_opt_out',
-    'ConnectionStatus': 'zajil.generated.models.connection_status',
-    'Contact': 'zajil.generated.models.contact',
-    'ContactAnswer': 'zajil.generated.models.contact_answer',
-    'ContactBody': 'zajil.generated.models.contact_body',
-    'ContactChange': 'zajil.generated.models.contact_change',
-    'ContactColumnNames': 'zajil.generated.models.contact_column_names',
-    'ContactColumnNamesResponse': 'zajil.generated.models.contact_column_names_response',
-    'ContactGroup': 'zajil.generated.models.contact_group',
-    'ContactGroupListResponse': 'zajil.generated.models.contact_group_list_response',
-    'ContactGroupName': 'zajil.generated.models.contact_group_name',
-    'ContactGroupResponse': 'zajil.generated.models.contact_group_response',
-    'ContactPage': 'zajil.generated.models.contact_page',
-    'ContactPageResponse': 'zajil.generated.models.contact_page_response',
-    'ContactProgress': 'zajil.generated.models.contact_progress',
-    'ContactProgressResponse': 'zajil.generated.models.contact_progress_response',
-    'ContactResponse': 'zajil.generated.models.contact_response',
-    'ContactScan': 'zajil.generated.models.contact_scan',
-    'ContactScanResponse': 'zajil.generated.models.contact_scan_response',
-    'ContactSelection': 'zajil.generated.models.contact_selection',
-    'ConversionEvent': 'zajil.generated.models.conversion_event',
-    'ConversionEvents': 'zajil.generated.models.conversion_events',
-    'ConversionFigures': 'zajil.generated.models.conversion_figures',
-    'ConversionOutcome': 'zajil.generated.models.conversion_outcome',
-    'ConversionReport': 'zajil.generated.models.conversion_report',
-    'ConversionReportResponse': 'zajil.generated.models.conversion_report_response',
-    'ConversionStatus': 'zajil.generated.models.conversion_status',
-    'ConversionType': 'zajil.generated.models.conversion_type',
-    'Cost': 'zajil.generated.models.cost',
-    'CostItem': 'zajil.generated.models.cost_item',
-    'CostSum': 'zajil.generated.models.cost_sum',
-    'CountedBatch': 'zajil.generated.models.counted_batch',
-    'CountedBatches': 'zajil.generated.models.counted_batches',
-    'CountedBatchesResponse': 'zajil.generated.models.counted_batches_response',
-    'CurrentKey': 'zajil.generated.models.current_key',
-    'CurrentQuota': 'zajil.generated.models.current_quota',
-    'DateOrder': 'zajil.generated.models.date_order',
-    'DeclaredStopButton': 'zajil.generated.models.declared_stop_button',
-    'DeclaredStopButtonListResponse': 'zajil.generated.models.declared_stop_button_list_response',
-    'DeclaredStopButtonResponse': 'zajil.generated.models.declared_stop_button_response',
-    'DeletedInstance': 'zajil.generated.models.deleted_instance',
-    'DeliveryAttempt': 'zajil.generated.models.delivery_attempt',
-    'DeliveryFault': 'zajil.generated.models.delivery_fault',
-    'DeliveryResult': 'zajil.generated.models.delivery_result',
-    'Direction': 'zajil.generated.models.direction',
-    'DisabledReason': 'zajil.generated.models.disabled_reason',
-    'DismissedOptOut': 'zajil.generated.models.dismissed_opt_out',
-    'Done': 'zajil.generated.models.done',
-    'DoubtfulOptOut': 'zajil.generated.models.doubtful_opt_out',
-    'DoubtfulOptOuts': 'zajil.generated.models.doubtful_opt_outs',
-    'DoubtfulOptOutsResponse': 'zajil.generated.models.doubtful_opt_outs_response',
-    'Duplicates': 'zajil.generated.models.duplicates',
-    'EarlierRows': 'zajil.generated.models.earlier_rows',
-    'EditChannelTemplate': 'zajil.generated.models.edit_channel_template',
-    'EqualRefusals': 'zajil.generated.models.equal_refusals',
-    'Erasure': 'zajil.generated.models.erasure',
-    'ErasureResponse': 'zajil.generated.models.erasure_response',
-    'ErrorCause': 'zajil.generated.models.error_cause',
-    'ErrorCode': 'zajil.generated.models.error_code',
-    'EventType': 'zajil.generated.models.event_type',
-    'ExcludedRows': 'zajil.generated.models.excluded_rows',
-    'Exclusion': 'zajil.generated.models.exclusion',
-    'FailedRows': 'zajil.generated.models.failed_rows',
-    'Failure': 'zajil.generated.models.failure',
-    'FailureReason': 'zajil.generated.models.failure_reason',
-    'FallbackValue': 'zajil.generated.models.fallback_value',
-    'FaultCause': 'zajil.generated.models.fault_cause',
-    'FileStatus': 'zajil.generated.models.file_status',
-    'FirstContacts': 'zajil.generated.models.first_contacts',
-    'FirstSync': 'zajil.generated.models.first_sync',
-    'FirstSyncState': 'zajil.generated.models.first_sync_state',
-    'Group': 'zajil.generated.models.group',
-    'GroupListResponse': 'zajil.generated.models.group_list_response',
-    'GroupResponse': 'zajil.generated.models.group_response',
-    'HiddenRows': 'zajil.generated.models.hidden_rows',
-    'Hold': 'zajil.generated.models.hold',
-    'HoldScope': 'zajil.generated.models.hold_scope',
-    'Imported': 'zajil.generated.models.imported',
-    'ImportedContacts': 'zajil.generated.models.imported_contacts',
-    'ImportedResponse': 'zajil.generated.models.imported_response',
-    'Inbound': 'zajil.generated.models.inbound',
-    'InboundChoice': 'zajil.generated.models.inbound_choice',
-    'InboundFile': 'zajil.generated.models.inbound_file',
-    'InboundPage': 'zajil.generated.models.inbound_page',
-    'InboundPageResponse': 'zajil.generated.models.inbound_page_response',
-    'InboundResponse': 'zajil.generated.models.inbound_response',
-    'InboundSender': 'zajil.generated.models.inbound_sender',
-    'Instance': 'zajil.generated.models.instance',
-    'InstanceDetail': 'zajil.generated.models.instance_detail',
-    'InstanceDetailResponse': 'zajil.generated.models.instance_detail_response',
-    'InstanceListResponse': 'zajil.generated.models.instance_list_response',
-    'InstanceName': 'zajil.generated.models.instance_name',
-    'InstanceStats': 'zajil.generated.models.instance_stats',
-    'InstanceStatus': 'zajil.generated.models.instance_status',
-    'InstanceStatusResponse': 'zajil.generated.models.instance_status_response',
-    'LanguageResults': 'zajil.generated.models.language_results',
-    'LiftedOptOut': 'zajil.generated.models.lifted_opt_out',
-    'ListFormat': 'zajil.generated.models.list_format',
-    'ListRow': 'zajil.generated.models.list_row',
-    'ListSection': 'zajil.generated.models.list_section',
-    'MatchingContacts': 'zajil.generated.models.matching_contacts',
-    'Me': 'zajil.generated.models.me',
-    'MeResponse': 'zajil.generated.models.me_response',
-    'Media': 'zajil.generated.models.media',
-    'MediaChoice': 'zajil.generated.models.media_choice',
-    'MediaKind': 'zajil.generated.models.media_kind',
-    'MediaResponse': 'zajil.generated.models.media_response',
-    'MembersChanged': 'zajil.generated.models.members_changed',
-    'MembersChangedResponse': 'zajil.generated.models.members_changed_response',
-    'Message': 'zajil.generated.models.message',
-    'MessageConversions': 'zajil.generated.models.message_conversions',
-    'MessageCost': 'zajil.generated.models.message_cost',
-    'MessageDelay': 'zajil.generated.models.message_delay',
-    'MessageDetail': 'zajil.generated.models.message_detail',
-    'MessageDetailResponse': 'zajil.generated.models.message_detail_response',
-    'MessageEdit': 'zajil.generated.models.message_edit',
-    'MessageFailure': 'zajil.generated.models.message_failure',
-    'MessageKey': 'zajil.generated.models.message_key',
-    'MessageListResponse': 'zajil.generated.models.message_list_response',
-    'MessagePage': 'zajil.generated.models.message_page',
-    'MessagePageResponse': 'zajil.generated.models.message_page_response',
-    'MessagePriority': 'zajil.generated.models.message_priority',
-    'MessageStatus': 'zajil.generated.models.message_status',
-    'MessageStatusResponse': 'zajil.generated.models.message_status_response',
-    'MessageStatuses': 'zajil.generated.models.message_statuses',
-    'MessageStatusesResponse': 'zajil.generated.models.message_statuses_response',
-    'MessageType': 'zajil.generated.models.message_type',
-    'NamedChannelTemplate': 'zajil.generated.models.named_channel_template',
-    'NamedStopButton': 'zajil.generated.models.named_stop_button',
-    'NewBatch': 'zajil.generated.models.new_batch',
-    'NewChannelTemplate': 'zajil.generated.models.new_channel_template',
-    'NewContact': 'zajil.generated.models.new_contact',
-    'NewRetry': 'zajil.generated.models.new_retry',
-    'NewStopButton': 'zajil.generated.models.new_stop_button',
-    'NewSuppression': 'zajil.generated.models.new_suppression',
-    'NewTemplate': 'zajil.generated.models.new_template',
-    'NewWebhook': 'zajil.generated.models.new_webhook',
-    'NumbersToCheck': 'zajil.generated.models.numbers_to_check',
-    'OnAmbiguous': 'zajil.generated.models.on_ambiguous',
-    'OnInvalid': 'zajil.generated.models.on_invalid',
-    'OptInColumn': 'zajil.generated.models.opt_in_column',
-    'OptOutDecision': 'zajil.generated.models.opt_out_decision',
-    'OptOutDecisionResponse': 'zajil.generated.models.opt_out_decision_response',
-    'OptOutScope': 'zajil.generated.models.opt_out_scope',
-    'OptOutSource': 'zajil.generated.models.opt_out_source',
-    'OptionVotes': 'zajil.generated.models.option_votes',
-    'OverrulingColumn': 'zajil.generated.models.overruling_column',
-    'Pacing': 'zajil.generated.models.pacing',
-    'PageLink': 'zajil.generated.models.page_link',
-    'Participant': 'zajil.generated.models.participant',
-    'PauseCause': 'zajil.generated.models.pause_cause',
-    'PauseRule': 'zajil.generated.models.pause_rule',
-    'PausedBy': 'zajil.generated.models.paused_by',
-    'PeriodReport': 'zajil.generated.models.period_report',
-    'PeriodReportResponse': 'zajil.generated.models.period_report_response',
-    'Permission': 'zajil.generated.models.permission',
-    'PersonDetail': 'zajil.generated.models.person_detail',
-    'PersonDetailResponse': 'zajil.generated.models.person_detail_response',
-    'PersonExport': 'zajil.generated.models.person_export',
-    'PersonExportResponse': 'zajil.generated.models.person_export_response',
-    'PersonMessage': 'zajil.generated.models.person_message',
-    'PersonRequest': 'zajil.generated.models.person_request',
-    'PersonRow': 'zajil.generated.models.person_row',
-    'PlannedRetry': 'zajil.generated.models.planned_retry',
-    'Poll': 'zajil.generated.models.poll',
-    'Pong': 'zajil.generated.models.pong',
-    'PossibleOptOut': 'zajil.generated.models.possible_opt_out',
-    'PossibleOptOutPage': 'zajil.generated.models.possible_opt_out_page',
-    'PossibleOptOutPageResponse': 'zajil.generated.models.possible_opt_out_page_response',
-    'Preview': 'zajil.generated.models.preview',
-    'PreviewCounts': 'zajil.generated.models.preview_counts',
-    'PreviewLanguage': 'zajil.generated.models.preview_language',
-    'PreviewResponse': 'zajil.generated.models.preview_response',
-    'PriceCategory': 'zajil.generated.models.price_category',
-    'Priority': 'zajil.generated.models.priority',
-    'Purpose': 'zajil.generated.models.purpose',
-    'QueueDepth': 'zajil.generated.models.queue_depth',
-    'Rate': 'zajil.generated.models.rate',
-    'RateUnit': 'zajil.generated.models.rate_unit',
-    'ReceiverAnswer': 'zajil.generated.models.receiver_answer',
-    'ReceiverAnswerResponse': 'zajil.generated.models.receiver_answer_response',
-    'RefusedRow': 'zajil.generated.models.refused_row',
-    'ReplyWindow': 'zajil.generated.models.reply_window',
-    'ReportAmount': 'zajil.generated.models.report_amount',
-    'ReportBatch': 'zajil.generated.models.report_batch',
-    'ReportCategory': 'zajil.generated.models.report_category',
-    'ReportComparison': 'zajil.generated.models.report_comparison',
-    'ReportCost': 'zajil.generated.models.report_cost',
-    'ReportCountry': 'zajil.generated.models.report_country',
-    'ReportDay': 'zajil.generated.models.report_day',
-    'ReportFigures': 'zajil.generated.models.report_figures',
-    'ReportInstance': 'zajil.generated.models.report_instance',
-    'RetryOption': 'zajil.generated.models.retry_option',
-    'RetryPreview': 'zajil.generated.models.retry_preview',
-    'RetryPreviewResponse': 'zajil.generated.models.retry_preview_response',
-    'RevenueSum': 'zajil.generated.models.revenue_sum',
-    'RowOutcome': 'zajil.generated.models.row_outcome',
-    'Sample': 'zajil.generated.models.sample',
-    'SampleButton': 'zajil.generated.models.sample_button',
-    'SampleFile': 'zajil.generated.models.sample_file',
-    'SendBulk': 'zajil.generated.models.send_bulk',
-    'SendButtons': 'zajil.generated.models.send_buttons',
-    'SendContact': 'zajil.generated.models.send_contact',
-    'SendList': 'zajil.generated.models.send_list',
-    'SendLocation': 'zajil.generated.models.send_location',
-    'SendMedia': 'zajil.generated.models.send_media',
-    'SendMessage': 'zajil.generated.models.send_message',
-    'SendPoll': 'zajil.generated.models.send_poll',
-    'SendRaw': 'zajil.generated.models.send_raw',
-    'SendReaction': 'zajil.generated.models.send_reaction',
-    'SendTemplate': 'zajil.generated.models.send_template',
-    'SendingHours': 'zajil.generated.models.sending_hours',
-    'SendingWindow': 'zajil.generated.models.sending_window',
-    'SentMessage': 'zajil.generated.models.sent_message',
-    'SentMessageResponse': 'zajil.generated.models.sent_message_response',
-    'SentPoll': 'zajil.generated.models.sent_poll',
-    'SentPollResponse': 'zajil.generated.models.sent_poll_response',
-    'SentReaction': 'zajil.generated.models.sent_reaction',
-    'SentReactionResponse': 'zajil.generated.models.sent_reaction_response',
-    'SentText': 'zajil.generated.models.sent_text',
-    'SentTextResponse': 'zajil.generated.models.sent_text_response',
-    'Stats': 'zajil.generated.models.stats',
-    'StatsResponse': 'zajil.generated.models.stats_response',
-    'Status': 'zajil.generated.models.status',
-    'StatusEvents': 'zajil.generated.models.status_events',
-    'StatusStep': 'zajil.generated.models.status_step',
-    'StopButton': 'zajil.generated.models.stop_button',
-    'StopButtonChoice': 'zajil.generated.models.stop_button_choice',
-    'Suppression': 'zajil.generated.models.suppression',
-    'SuppressionPage': 'zajil.generated.models.suppression_page',
-    'SuppressionPageResponse': 'zajil.generated.models.suppression_page_response',
-    'SuppressionResponse': 'zajil.generated.models.suppression_response',
-    'SyncTemplates': 'zajil.generated.models.sync_templates',
-    'Template': 'zajil.generated.models.template',
-    'TemplateAcceptance': 'zajil.generated.models.template_acceptance',
-    'TemplateCategory': 'zajil.generated.models.template_category',
-    'TemplateChange': 'zajil.generated.models.template_change',
-    'TemplatePage': 'zajil.generated.models.template_page',
-    'TemplatePageResponse': 'zajil.generated.models.template_page_response',
-    'TemplateResponse': 'zajil.generated.models.template_response',
-    'TemplateStatus': 'zajil.generated.models.template_status',
-    'TestMessage': 'zajil.generated.models.test_message',
-    'TestMessageListResponse': 'zajil.generated.models.test_message_list_response',
-    'TimeZoneRows': 'zajil.generated.models.time_zone_rows',
-    'TranslationValues': 'zajil.generated.models.translation_values',
-    'TransportSettings': 'zajil.generated.models.transport_settings',
-    'TypingNotice': 'zajil.generated.models.typing_notice',
-    'TypingState': 'zajil.generated.models.typing_state',
-    'UncomparedCells': 'zajil.generated.models.uncompared_cells',
-    'UploadResult': 'zajil.generated.models.upload_result',
-    'UploadResultResponse': 'zajil.generated.models.upload_result_response',
-    'User': 'zajil.generated.models.user',
-    'ValueCount': 'zajil.generated.models.value_count',
-    'Voter': 'zajil.generated.models.voter',
-    'Votes': 'zajil.generated.models.votes',
-    'VotesResponse': 'zajil.generated.models.votes_response',
-    'Wait': 'zajil.generated.models.wait',
-    'WaitCause': 'zajil.generated.models.wait_cause',
-    'WaitReason': 'zajil.generated.models.wait_reason',
-    'WarningKind': 'zajil.generated.models.warning_kind',
-    'Webhook': 'zajil.generated.models.webhook',
-    'WebhookChange': 'zajil.generated.models.webhook_change',
-    'WebhookDelivery': 'zajil.generated.models.webhook_delivery',
-    'WebhookDeliveryPage': 'zajil.generated.models.webhook_delivery_page',
-    'WebhookDeliveryPageResponse': 'zajil.generated.models.webhook_delivery_page_response',
-    'WebhookFormat': 'zajil.generated.models.webhook_format',
-    'WebhookGap': 'zajil.generated.models.webhook_gap',
-    'WebhookPage': 'zajil.generated.models.webhook_page',
-    'WebhookPageResponse': 'zajil.generated.models.webhook_page_response',
-    'WebhookResend': 'zajil.generated.models.webhook_resend',
-    'WebhookResponse': 'zajil.generated.models.webhook_response',
-    'WebhookTest': 'zajil.generated.models.webhook_test',
-    'Weekday': 'zajil.generated.models.weekday',
-})

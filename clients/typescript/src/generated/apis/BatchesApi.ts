@@ -8,6 +8,7 @@ import type {
     AudiencePreviewRequest,
     BatchChange,
     BatchDetailResponse,
+    BatchInput,
     BatchPageResponse,
     BatchReplacement,
     BatchStart,
@@ -19,9 +20,8 @@ import type {
     Failure,
     HiddenRows,
     MessageListResponse,
-    NewBatch,
-    NewRetry,
     PreviewResponse,
+    RetryInput,
     RetryPreviewResponse,
     Status,
     TemplateAcceptance,
@@ -74,7 +74,7 @@ export interface CreateBatchRequest {
     /**
      * 
      */
-    body: NewBatch;
+    body: BatchInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -150,7 +150,7 @@ export interface GetBatchReportRequest {
     flow_answers?: boolean | undefined;
 }
 
-export interface GetBatchWithRetriesRequest {
+export interface GetCampaignRequest {
     /**
      * The id of the campaign
      */
@@ -225,19 +225,19 @@ export interface PreviewBatchRequest {
     /**
      * The campaign as JSON, as in `POST /batches`.
      */
-    batch: NewBatch;
+    batch: BatchInput;
     /**
      * The list, in any format that an upload accepts.
      */
     file: Blob;
     /**
-     * Name of the worksheet, if several have phone numbers.
-     */
-    worksheet?: string | null | undefined;
-    /**
      * What happens to hidden and filtered rows of a workbook. Default: skip.
      */
     hidden_rows?: HiddenRows | null | undefined;
+    /**
+     * Name of the worksheet, if several have phone numbers.
+     */
+    worksheet?: string | null | undefined;
 }
 
 export interface PreviewBatchAudienceRequest {
@@ -255,7 +255,7 @@ export interface PreviewBatchRetryRequest {
     /**
      * 
      */
-    body: NewRetry;
+    body: RetryInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -314,7 +314,7 @@ export interface RetryBatchRequest {
     /**
      * 
      */
-    body: NewRetry;
+    body: RetryInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -861,13 +861,13 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Creates request options for getBatchWithRetries without sending the request
+     * Creates request options for getCampaign without sending the request
      */
-    async getBatchWithRetriesRequestOpts(requestParameters: GetBatchWithRetriesRequest): Promise<runtime.RequestOpts> {
+    async getCampaignRequestOpts(requestParameters: GetCampaignRequest): Promise<runtime.RequestOpts> {
         if (requestParameters['id'] == null) {
             throw new runtime.RequiredError(
                 'id',
-                'Required parameter "id" was null or undefined when calling getBatchWithRetries().'
+                'Required parameter "id" was null or undefined when calling getCampaign().'
             );
         }
 
@@ -895,8 +895,8 @@ export class BatchesApi extends runtime.BaseAPI {
      * This is the preferred route for the result of a campaign. The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.  Permission of the API key: `send_message`.
      * Shows a campaign together with its retries.
      */
-    async getBatchWithRetriesRaw(requestParameters: GetBatchWithRetriesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CampaignDetailResponse>> {
-        const requestOptions = await this.getBatchWithRetriesRequestOpts(requestParameters);
+    async getCampaignRaw(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CampaignDetailResponse>> {
+        const requestOptions = await this.getCampaignRequestOpts(requestParameters);
         const response = await this.request(requestOptions, initOverrides);
 
         return new runtime.JSONApiResponse(response);
@@ -906,8 +906,8 @@ export class BatchesApi extends runtime.BaseAPI {
      * This is the preferred route for the result of a campaign. The id may also be that of a retry. While the figures change, they may be a second old for each 10,000 rows.  Permission of the API key: `send_message`.
      * Shows a campaign together with its retries.
      */
-    async getBatchWithRetries(requestParameters: GetBatchWithRetriesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CampaignDetailResponse> {
-        const response = await this.getBatchWithRetriesRaw(requestParameters, initOverrides);
+    async getCampaign(requestParameters: GetCampaignRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CampaignDetailResponse> {
+        const response = await this.getCampaignRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -1190,12 +1190,12 @@ export class BatchesApi extends runtime.BaseAPI {
             formParams.append('file', requestParameters['file'] as any);
         }
 
-        if (requestParameters['worksheet'] != null) {
-            formParams.append('worksheet', requestParameters['worksheet'] as any);
-        }
-
         if (requestParameters['hidden_rows'] != null) {
             formParams.append('hidden_rows', requestParameters['hidden_rows'] as any);
+        }
+
+        if (requestParameters['worksheet'] != null) {
+            formParams.append('worksheet', requestParameters['worksheet'] as any);
         }
 
 

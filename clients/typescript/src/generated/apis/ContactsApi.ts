@@ -10,6 +10,7 @@ import type {
     ContactGroupListResponse,
     ContactGroupName,
     ContactGroupResponse,
+    ContactInput,
     ContactPageResponse,
     ContactProgressResponse,
     ContactResponse,
@@ -22,7 +23,6 @@ import type {
     ImportedResponse,
     MatchingContacts,
     MembersChangedResponse,
-    NewContact,
 } from '../models/index.js';
 
 export interface AddMatchingContactsRequest {
@@ -62,7 +62,7 @@ export interface CreateContactRequest {
     /**
      * 
      */
-    body: NewContact;
+    body: ContactInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -130,6 +130,10 @@ export interface ExportContactsRequest {
      */
     group_id?: number | undefined;
     /**
+     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a campaign
+     */
+    only?: Array<string> | undefined;
+    /**
      * How `only` reads a date such as 03/04/2027. Required if it meets such a date
      */
     date_order?: DateOrder | undefined;
@@ -137,10 +141,6 @@ export interface ExportContactsRequest {
      * `excel_semicolon` for semicolons and decimal commas, or `excel_local` to choose by your account's `list_language`. Default: `excel`, which has commas and decimal points
      */
     format?: string | undefined;
-    /**
-     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a campaign
-     */
-    only?: Array<string> | undefined;
 }
 
 export interface GetContactRequest {
@@ -163,6 +163,10 @@ export interface ImportContactsRequest {
      * Column with the phone numbers. Default: the only one with a usual name
      */
     recipient_column?: string | undefined;
+    /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
+     */
+    only?: Array<string> | undefined;
     /**
      * Name of the worksheet, if several have phone numbers
      */
@@ -203,10 +207,6 @@ export interface ImportContactsRequest {
      * Lets `no_means` also remove noes that were stored without their column. Give the count `unrecorded_noes` of a preview. The import stops if it finds more
      */
     unrecorded_noes?: number | undefined;
-    /**
-     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
-     */
-    only?: Array<string> | undefined;
 }
 
 export interface ListContactsRequest {
@@ -231,13 +231,13 @@ export interface ListContactsRequest {
      */
     group_id?: number | undefined;
     /**
-     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
-     */
-    date_order?: DateOrder | undefined;
-    /**
      * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a campaign
      */
     only?: Array<string> | undefined;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder | undefined;
 }
 
 export interface NameContactGroupRequest {
@@ -264,6 +264,10 @@ export interface PreviewContactImportRequest {
      * Column with the phone numbers. Default: the only one with a usual name
      */
     recipient_column?: string | undefined;
+    /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
+     */
+    only?: Array<string> | undefined;
     /**
      * Name of the worksheet, if several have phone numbers
      */
@@ -300,10 +304,6 @@ export interface PreviewContactImportRequest {
      * Lets `no_means` also remove noes that were stored without their column. Give the count `unrecorded_noes` of a preview. The import stops if it finds more
      */
     unrecorded_noes?: number | undefined;
-    /**
-     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
-     */
-    only?: Array<string> | undefined;
 }
 
 export interface RemoveFromContactGroupRequest {
@@ -353,6 +353,10 @@ export interface ScanContactsRequest {
      */
     group_id?: number | undefined;
     /**
+     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a campaign
+     */
+    only?: Array<string> | undefined;
+    /**
      * How `only` reads a date such as 03/04/2027. Required if it meets such a date
      */
     date_order?: DateOrder | undefined;
@@ -372,10 +376,6 @@ export interface ScanContactsRequest {
      * Whether to count the matches whose deletion would forget that they get no marketing. Default: false
      */
     count_stops?: boolean | undefined;
-    /**
-     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a campaign
-     */
-    only?: Array<string> | undefined;
 }
 
 export interface UpdateContactRequest {
@@ -919,16 +919,16 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['group_id'] = requestParameters['group_id'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['date_order'] != null) {
             queryParameters['date_order'] = requestParameters['date_order'];
         }
 
         if (requestParameters['format'] != null) {
             queryParameters['format'] = requestParameters['format'];
-        }
-
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -1044,6 +1044,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -1082,10 +1086,6 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['unrecorded_noes'] != null) {
             queryParameters['unrecorded_noes'] = requestParameters['unrecorded_noes'];
-        }
-
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -1240,12 +1240,12 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['group_id'] = requestParameters['group_id'];
         }
 
-        if (requestParameters['date_order'] != null) {
-            queryParameters['date_order'] = requestParameters['date_order'];
-        }
-
         if (requestParameters['only'] != null) {
             queryParameters['only'] = requestParameters['only'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -1367,6 +1367,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -1401,10 +1405,6 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['unrecorded_noes'] != null) {
             queryParameters['unrecorded_noes'] = requestParameters['unrecorded_noes'];
-        }
-
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -1648,6 +1648,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['group_id'] = requestParameters['group_id'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['date_order'] != null) {
             queryParameters['date_order'] = requestParameters['date_order'];
         }
@@ -1666,10 +1670,6 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['count_stops'] != null) {
             queryParameters['count_stops'] = requestParameters['count_stops'];
-        }
-
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -13,11 +13,11 @@ import type {
     HiddenRows,
     ImportedResponse,
     LiftedOptOut,
-    NewSuppression,
     OptOutDecisionResponse,
     OptOutScope,
     OptOutSource,
     PossibleOptOutPageResponse,
+    SuppressionInput,
     SuppressionPageResponse,
     SuppressionResponse,
 } from '../models/index.js';
@@ -37,7 +37,7 @@ export interface CreateSuppressionRequest {
     /**
      * 
      */
-    body: NewSuppression;
+    body: SuppressionInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -91,6 +91,10 @@ export interface ImportSuppressionsRequest {
      */
     recipient_column?: string | undefined;
     /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
+     */
+    only?: Array<string> | undefined;
+    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string | undefined;
@@ -106,10 +110,6 @@ export interface ImportSuppressionsRequest {
      * How `only` reads a date such as 03/04/2027. Required if it meets such a date
      */
     date_order?: DateOrder | undefined;
-    /**
-     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date
-     */
-    only?: Array<string> | undefined;
 }
 
 export interface LiftDoubtfulOptOutRequest {
@@ -475,6 +475,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -489,10 +493,6 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['date_order'] != null) {
             queryParameters['date_order'] = requestParameters['date_order'];
-        }
-
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -4,6 +4,7 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    ChannelTemplateInput,
     ChannelTemplateListResponse,
     ChannelTemplateResponse,
     DeclaredStopButtonListResponse,
@@ -13,10 +14,9 @@ import type {
     Failure,
     NamedChannelTemplate,
     NamedStopButton,
-    NewChannelTemplate,
-    NewStopButton,
-    NewTemplate,
+    StopButtonInput,
     SyncTemplates,
+    TemplateInput,
     TemplatePageResponse,
     TemplateResponse,
 } from '../models/index.js';
@@ -25,7 +25,7 @@ export interface CreateChannelTemplateRequest {
     /**
      * 
      */
-    body: NewChannelTemplate;
+    body: ChannelTemplateInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -36,7 +36,7 @@ export interface CreateTemplateRequest {
     /**
      * 
      */
-    body: NewTemplate;
+    body: TemplateInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -47,7 +47,7 @@ export interface DeclareStopButtonRequest {
     /**
      * 
      */
-    body: NewStopButton;
+    body: StopButtonInput;
 }
 
 export interface DeleteChannelTemplateRequest {

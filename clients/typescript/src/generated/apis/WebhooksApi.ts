@@ -6,10 +6,10 @@ import * as runtime from '../runtime.js';
 import type {
     Done,
     Failure,
-    NewWebhook,
     ReceiverAnswerResponse,
     WebhookChange,
     WebhookDeliveryPageResponse,
+    WebhookInput,
     WebhookPageResponse,
     WebhookResend,
     WebhookResponse,
@@ -20,7 +20,7 @@ export interface CreateWebhookRequest {
     /**
      * 
      */
-    body: NewWebhook;
+    body: WebhookInput;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */

@@ -90,7 +90,7 @@ export interface AudiencePreviewRequest {
     /**
      * As in `POST /batches`.
      */
-    batch: NewBatch;
+    batch: BatchInput;
 }
 /**
  * Rules that pause a campaign until you resume it. One rule needs no setting: every campaign
@@ -753,6 +753,163 @@ export interface BatchDetailResponse {
      */
     warnings?: Array<string> | null | undefined;
 }
+/**
+ * A campaign: messages for all rows of the lists that are uploaded to it.
+ * @export
+ * @interface BatchInput
+ */
+export interface BatchInput {
+    /**
+     * Whether rules that are left out come from the account. Default: true.
+     */
+    account_rules?: boolean | null | undefined;
+    /**
+     * All recipients of the campaign. Zajil copies them in the background, and then seals the
+     * campaign. It needs the permission `manage_contacts`.
+     */
+    audience?: Audience | null | undefined;
+    /**
+     * `checked` (default) skips people who have left the audience or are now excluded.
+     * `growing` also adds those who join its groups before the start. `fixed` does neither.
+     */
+    audience_mode?: AudienceMode | null | undefined;
+    /**
+     * Your own rules for pausing the campaign.
+     */
+    auto_pause?: AutoPause | null | undefined;
+    /**
+     * A template that WhatsApp approved, in place of `content`. Every number must have it.
+     */
+    channel_template?: BatchTemplate | null | undefined;
+    /**
+     * Default text for rows that have no `content` of their own.
+     */
+    content?: string | null | undefined;
+    /**
+     * Country (ISO 3166) of recipients without a country code. Default: the account's country.
+     */
+    country?: string | null | undefined;
+    /**
+     * How `only` reads a date such as 03/04/2027. Without it, rows with such a date are
+     * answered with the error `date_order_needed`.
+     */
+    date_order?: DateOrder | null | undefined;
+    /**
+     * Target completion time. If the estimate is later, the response contains a warning;
+     * sending continues.
+     */
+    deadline?: string | null | undefined;
+    /**
+     * What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.
+     */
+    duplicates?: Duplicates | null | undefined;
+    /**
+     * Time at which unsent rows expire, even during a pause.
+     */
+    end_at?: string | null | undefined;
+    /**
+     * People whose rows are skipped, in all lists and audiences of the campaign. Groups need
+     * the permission `manage_contacts`.
+     */
+    exclude?: Audience | null | undefined;
+    /**
+     * Id or name of the number that sends the messages. For several, use `instances`.
+     */
+    instance?: string | null | undefined;
+    /**
+     * Ids or names of 1 to 100 numbers that share the recipients. They are divided in
+     * proportion to the numbers' rate limits. With the same numbers and rate limits, a person
+     * gets every campaign from the same number.
+     */
+    instances?: Array<string> | null | undefined;
+    /**
+     * Language of amounts and dates in workbooks whose formats name none.
+     * Default: the account's, or else English.
+     */
+    list_language?: string | null | undefined;
+    /**
+     * The campaign does not start if it would send to more people than this. After the start,
+     * an upload that would exceed the limit gets 422.
+     */
+    max_people?: number | null | undefined;
+    /**
+     * A file for all messages. The text becomes its caption, and may be left out. With
+     * `channel_template`, the file fills its header.
+     */
+    media?: MediaChoice | null | undefined;
+    /**
+     * Name for your reference.
+     */
+    name: string;
+    /**
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again
+     * and may duplicate. Default: the account's setting.
+     */
+    on_ambiguous?: OnAmbiguous | null | undefined;
+    /**
+     * Takes only the rows that meet these conditions, in all lists and audiences of the
+     * campaign: `City=Jeddah`, `City!=Riyadh`, `City=` (is empty), or `<`, `<=`, `>` and `>=`
+     * with a date or a number. In one column, the conditions with `=` are alternatives.
+     * `COLUMN=*` takes every row, whatever the column says about consent.
+     * `Total=50` also matches `50,00`, and `Visit=2027-04-03` matches every time on that day.
+     * A value in quotes, as in `Version="1.10"`, is not read as a number or date.
+     */
+    only?: Array<string> | null | undefined;
+    /**
+     * What the messages are for: `marketing` (default) or `service`. For a `channel_template`,
+     * its category decides.
+     */
+    purpose?: Purpose | null | undefined;
+    /**
+     * Highest rate of all its numbers together.
+     */
+    rate?: Rate | null | undefined;
+    /**
+     * Column of the uploaded lists that contains the phone numbers. Default: `recipient`,
+     * `phone`, or the only column with a usual name.
+     */
+    recipient_column?: string | null | undefined;
+    /**
+     * Whether Zajil retries the rows that Meta declines with 131049 or 131066, 24 hours after
+     * the campaign has finished and at most twice. This may cost more. Default: false.
+     */
+    retry_declined?: boolean | null | undefined;
+    /**
+     * Local times at which rows are sent.
+     */
+    sending_hours?: SendingHours | null | undefined;
+    /**
+     * With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier
+     * row with exactly the same message. Default: false.
+     */
+    skip_identical?: boolean | null | undefined;
+    /**
+     * Time at which the campaign starts automatically (RFC 3339), at most 30 days ahead. A
+     * past time starts it at once. It may be a day ago with an API key, and otherwise 15
+     * minutes.
+     */
+    start_at?: string | null | undefined;
+    /**
+     * With `audience`: whether the campaign starts as soon as its recipients are copied.
+     * Default: false.
+     */
+    start_now?: boolean | null | undefined;
+    /**
+     * Id of a saved text, in place of `content`. For Meta's templates, use `channel_template`.
+     */
+    template_id?: number | null | undefined;
+    /**
+     * Default values for the variables. A row can override them.
+     */
+    template_variables?: { [key: string]: string; } | null | undefined;
+    /**
+     * Time to live of each message in seconds, counted from the start of the campaign. 60 to
+     * 604,800 (default).
+     */
+    ttl?: number | null | undefined;
+}
+
+
 /**
  * A page of a list, in the format of Laravel's paginator.
  * @export
@@ -1726,6 +1883,81 @@ export interface ChannelTemplate {
 
 
 /**
+ * A template for WhatsApp to review.
+ * @export
+ * @interface ChannelTemplateInput
+ */
+export interface ChannelTemplateInput {
+    /**
+     * `marketing`, `utility` or `authentication`. The review may assign another.
+     */
+    category: TemplateCategory;
+    /**
+     * Parts of the template in Meta's own format. A header with a picture, video or document
+     * takes the id of a stored file as `media_id`, which is its example for the review.
+     * Required, except with `library_template_name`.
+     */
+    components?: Array<object> | null | undefined;
+    /**
+     * What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
+     */
+    degrees_of_freedom_spec?: object | null | undefined;
+    /**
+     * Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
+     */
+    display_format?: string | null | undefined;
+    /**
+     * An example of each variable, by the names that `parameters` of a message has. Not needed
+     * for parts that have an `example` in Meta's format.
+     */
+    examples?: { [key: string]: string; } | null | undefined;
+    /**
+     * Id or name of a number of the business account.
+     */
+    instance: string;
+    /**
+     * Meta's code of the language, such as `ar` or `en_US`.
+     */
+    language: string;
+    /**
+     * Optional sentences of a library template, in Meta's format. Up to 32 KiB.
+     */
+    library_template_body_inputs?: object | null | undefined;
+    /**
+     * Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.
+     */
+    library_template_button_inputs?: Array<object> | null | undefined;
+    /**
+     * The template of Meta's library that has the content. Up to 512 characters.
+     */
+    library_template_name?: string | null | undefined;
+    /**
+     * Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
+     * 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
+     */
+    message_send_ttl_seconds?: number | null | undefined;
+    /**
+     * Name of the template, in English letters. `Winter Sale` becomes `winter_sale`, with a
+     * warning, because Meta accepts only lower-case letters, digits and `_`.
+     */
+    name: string;
+    /**
+     * The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
+     * deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
+     */
+    optimization_spec?: object | null | undefined;
+    /**
+     * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
+     */
+    stop_buttons?: Array<StopButtonChoice> | null | undefined;
+    /**
+     * Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.
+     */
+    sub_category?: string | null | undefined;
+}
+
+
+/**
  * A successful response.
  * @export
  * @interface ChannelTemplateListResponse
@@ -2215,6 +2447,38 @@ export interface ContactGroupResponse {
      * Fields that were ignored, and other warnings.
      */
     warnings?: Array<string> | null | undefined;
+}
+/**
+ * A contact to create.
+ * @export
+ * @interface ContactInput
+ */
+export interface ContactInput {
+    /**
+     * Texts by the name of their column, such as `City`.
+     */
+    columns?: { [key: string]: string; } | null | undefined;
+    /**
+     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null | undefined;
+    /**
+     * Your own number for a group of contacts.
+     */
+    group_id?: number | null | undefined;
+    /**
+     * Free-text label.
+     */
+    label?: string | null | undefined;
+    /**
+     * Name of the person.
+     */
+    name?: string | null | undefined;
+    /**
+     * Phone number. Unique in the account.
+     */
+    phone_number: string;
 }
 /**
  * A page of a list, in the format of Laravel's paginator.
@@ -5868,434 +6132,6 @@ export interface NamedStopButton {
     name: string;
 }
 /**
- * A campaign: messages for all rows of the lists that are uploaded to it.
- * @export
- * @interface NewBatch
- */
-export interface NewBatch {
-    /**
-     * Whether rules that are left out come from the account. Default: true.
-     */
-    account_rules?: boolean | null | undefined;
-    /**
-     * All recipients of the campaign. Zajil copies them in the background, and then seals the
-     * campaign. It needs the permission `manage_contacts`.
-     */
-    audience?: Audience | null | undefined;
-    /**
-     * `checked` (default) skips people who have left the audience or are now excluded.
-     * `growing` also adds those who join its groups before the start. `fixed` does neither.
-     */
-    audience_mode?: AudienceMode | null | undefined;
-    /**
-     * Your own rules for pausing the campaign.
-     */
-    auto_pause?: AutoPause | null | undefined;
-    /**
-     * A template that WhatsApp approved, in place of `content`. Every number must have it.
-     */
-    channel_template?: BatchTemplate | null | undefined;
-    /**
-     * Default text for rows that have no `content` of their own.
-     */
-    content?: string | null | undefined;
-    /**
-     * Country (ISO 3166) of recipients without a country code. Default: the account's country.
-     */
-    country?: string | null | undefined;
-    /**
-     * How `only` reads a date such as 03/04/2027. Without it, rows with such a date are
-     * answered with the error `date_order_needed`.
-     */
-    date_order?: DateOrder | null | undefined;
-    /**
-     * Target completion time. If the estimate is later, the response contains a warning;
-     * sending continues.
-     */
-    deadline?: string | null | undefined;
-    /**
-     * What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.
-     */
-    duplicates?: Duplicates | null | undefined;
-    /**
-     * Time at which unsent rows expire, even during a pause.
-     */
-    end_at?: string | null | undefined;
-    /**
-     * People whose rows are skipped, in all lists and audiences of the campaign. Groups need
-     * the permission `manage_contacts`.
-     */
-    exclude?: Audience | null | undefined;
-    /**
-     * Id or name of the number that sends the messages. For several, use `instances`.
-     */
-    instance?: string | null | undefined;
-    /**
-     * Ids or names of 1 to 100 numbers that share the recipients. They are divided in
-     * proportion to the numbers' rate limits. With the same numbers and rate limits, a person
-     * gets every campaign from the same number.
-     */
-    instances?: Array<string> | null | undefined;
-    /**
-     * Language of amounts and dates in workbooks whose formats name none.
-     * Default: the account's, or else English.
-     */
-    list_language?: string | null | undefined;
-    /**
-     * The campaign does not start if it would send to more people than this. After the start,
-     * an upload that would exceed the limit gets 422.
-     */
-    max_people?: number | null | undefined;
-    /**
-     * A file for all messages. The text becomes its caption, and may be left out. With
-     * `channel_template`, the file fills its header.
-     */
-    media?: MediaChoice | null | undefined;
-    /**
-     * Name for your reference.
-     */
-    name: string;
-    /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again
-     * and may duplicate. Default: the account's setting.
-     */
-    on_ambiguous?: OnAmbiguous | null | undefined;
-    /**
-     * Takes only the rows that meet these conditions, in all lists and audiences of the
-     * campaign: `City=Jeddah`, `City!=Riyadh`, `City=` (is empty), or `<`, `<=`, `>` and `>=`
-     * with a date or a number. In one column, the conditions with `=` are alternatives.
-     * `COLUMN=*` takes every row, whatever the column says about consent.
-     * `Total=50` also matches `50,00`, and `Visit=2027-04-03` matches every time on that day.
-     * A value in quotes, as in `Version="1.10"`, is not read as a number or date.
-     */
-    only?: Array<string> | null | undefined;
-    /**
-     * What the messages are for: `marketing` (default) or `service`. For a `channel_template`,
-     * its category decides.
-     */
-    purpose?: Purpose | null | undefined;
-    /**
-     * Highest rate of all its numbers together.
-     */
-    rate?: Rate | null | undefined;
-    /**
-     * Column of the uploaded lists that contains the phone numbers. Default: `recipient`,
-     * `phone`, or the only column with a usual name.
-     */
-    recipient_column?: string | null | undefined;
-    /**
-     * Whether Zajil retries the rows that Meta declines with 131049 or 131066, 24 hours after
-     * the campaign has finished and at most twice. This may cost more. Default: false.
-     */
-    retry_declined?: boolean | null | undefined;
-    /**
-     * Local times at which rows are sent.
-     */
-    sending_hours?: SendingHours | null | undefined;
-    /**
-     * With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier
-     * row with exactly the same message. Default: false.
-     */
-    skip_identical?: boolean | null | undefined;
-    /**
-     * Time at which the campaign starts automatically (RFC 3339), at most 30 days ahead. A
-     * past time starts it at once. It may be a day ago with an API key, and otherwise 15
-     * minutes.
-     */
-    start_at?: string | null | undefined;
-    /**
-     * With `audience`: whether the campaign starts as soon as its recipients are copied.
-     * Default: false.
-     */
-    start_now?: boolean | null | undefined;
-    /**
-     * Id of a saved text, in place of `content`. For Meta's templates, use `channel_template`.
-     */
-    template_id?: number | null | undefined;
-    /**
-     * Default values for the variables. A row can override them.
-     */
-    template_variables?: { [key: string]: string; } | null | undefined;
-    /**
-     * Time to live of each message in seconds, counted from the start of the campaign. 60 to
-     * 604,800 (default).
-     */
-    ttl?: number | null | undefined;
-}
-
-
-/**
- * A template for WhatsApp to review.
- * @export
- * @interface NewChannelTemplate
- */
-export interface NewChannelTemplate {
-    /**
-     * `marketing`, `utility` or `authentication`. The review may assign another.
-     */
-    category: TemplateCategory;
-    /**
-     * Parts of the template in Meta's own format. A header with a picture, video or document
-     * takes the id of a stored file as `media_id`, which is its example for the review.
-     * Required, except with `library_template_name`.
-     */
-    components?: Array<object> | null | undefined;
-    /**
-     * What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
-     */
-    degrees_of_freedom_spec?: object | null | undefined;
-    /**
-     * Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
-     */
-    display_format?: string | null | undefined;
-    /**
-     * An example of each variable, by the names that `parameters` of a message has. Not needed
-     * for parts that have an `example` in Meta's format.
-     */
-    examples?: { [key: string]: string; } | null | undefined;
-    /**
-     * Id or name of a number of the business account.
-     */
-    instance: string;
-    /**
-     * Meta's code of the language, such as `ar` or `en_US`.
-     */
-    language: string;
-    /**
-     * Optional sentences of a library template, in Meta's format. Up to 32 KiB.
-     */
-    library_template_body_inputs?: object | null | undefined;
-    /**
-     * Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.
-     */
-    library_template_button_inputs?: Array<object> | null | undefined;
-    /**
-     * The template of Meta's library that has the content. Up to 512 characters.
-     */
-    library_template_name?: string | null | undefined;
-    /**
-     * Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
-     * 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
-     */
-    message_send_ttl_seconds?: number | null | undefined;
-    /**
-     * Name of the template, in English letters. `Winter Sale` becomes `winter_sale`, with a
-     * warning, because Meta accepts only lower-case letters, digits and `_`.
-     */
-    name: string;
-    /**
-     * The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
-     * deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
-     */
-    optimization_spec?: object | null | undefined;
-    /**
-     * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
-     */
-    stop_buttons?: Array<StopButtonChoice> | null | undefined;
-    /**
-     * Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.
-     */
-    sub_category?: string | null | undefined;
-}
-
-
-/**
- * A contact to create.
- * @export
- * @interface NewContact
- */
-export interface NewContact {
-    /**
-     * Texts by the name of their column, such as `City`.
-     */
-    columns?: { [key: string]: string; } | null | undefined;
-    /**
-     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
-     * country.
-     */
-    country?: string | null | undefined;
-    /**
-     * Your own number for a group of contacts.
-     */
-    group_id?: number | null | undefined;
-    /**
-     * Free-text label.
-     */
-    label?: string | null | undefined;
-    /**
-     * Name of the person.
-     */
-    name?: string | null | undefined;
-    /**
-     * Phone number. Unique in the account.
-     */
-    phone_number: string;
-}
-/**
- * Which rows to send again, and when.
- * @export
- * @interface NewRetry
- */
-export interface NewRetry {
-    /**
-     * Time at which unsent rows expire, or null for no such time. Default: that of the
-     * campaign.
-     */
-    end_at?: string | null | undefined;
-    /**
-     * Ids or names of 1 to 100 numbers of the same channel. Default: those of the campaign
-     * that still exist.
-     */
-    instances?: Array<string> | null | undefined;
-    /**
-     * Take only rows that ended in one of these ways: a `reason` or `channel_code` of
-     * `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the
-     * message twice. Default: expired rows and retryable failures.
-     */
-    reasons?: Array<string> | null | undefined;
-    /**
-     * Time at which the retry starts automatically (RFC 3339).
-     */
-    start_at?: string | null | undefined;
-}
-/**
- * A quick reply of an existing template that opts out.
- * @export
- * @interface NewStopButton
- */
-export interface NewStopButton {
-    /**
-     * Id or name of a number that has the template.
-     */
-    instance: string;
-    /**
-     * Label of the quick reply.
-     */
-    label: string;
-    /**
-     * Name of the template.
-     */
-    name: string;
-    /**
-     * What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
-     */
-    scope?: OptOutScope | null | undefined;
-}
-
-
-/**
- * A recipient who opts out.
- * @export
- * @interface NewSuppression
- */
-export interface NewSuppression {
-    /**
-     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
-     * country.
-     */
-    country?: string | null | undefined;
-    /**
-     * Phone number, or the user id of a recipient who hides it.
-     */
-    phone_number: string;
-    /**
-     * Reason for the opt-out, for your records.
-     */
-    reason?: string | null | undefined;
-    /**
-     * What the recipient opts out of: `all` messages (default) or `marketing` only.
-     */
-    scope?: OptOutScope | null | undefined;
-}
-
-
-/**
- * A saved text: a message text with variables.
- * @export
- * @interface NewTemplate
- */
-export interface NewTemplate {
-    /**
-     * Text of the message. `{{name}}` inserts the value of the variable `name`.
-     */
-    content: string;
-    /**
-     * `text`.
-     */
-    message_type?: string | null | undefined;
-    /**
-     * Name of the saved text. Unique in the account.
-     */
-    name: string;
-}
-/**
- * A webhook to create.
- * @export
- * @interface NewWebhook
- */
-export interface NewWebhook {
-    /**
-     * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
-     * followed.
-     */
-    accept_redirects?: boolean | null | undefined;
-    /**
-     * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
-     * `played`, the statuses of templates, and those of messages that Zajil did not send.
-     * The filters `events` and `statuses` do not apply to these posts, whose `webhook-id`
-     * header starts with `change-`.
-     */
-    all_changes?: boolean | null | undefined;
-    /**
-     * Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
-     * what has happened since its creation, up to 7 days.
-     */
-    enabled?: boolean | null | undefined;
-    /**
-     * Types of the events. Default: all.
-     */
-    events?: Array<EventType> | null | undefined;
-    /**
-     * Maximum number of events in a post, from 1 to 100. Default: 1. With more than 1, every
-     * body has the type `events`, and `data.events` is a list of events.
-     */
-    events_per_post?: number | null | undefined;
-    /**
-     * `zajil` (default), or `meta` for inbound messages and statuses as the Cloud API posts
-     * them. It cannot be changed later.
-     */
-    format?: WebhookFormat | null | undefined;
-    /**
-     * Headers that every post gets, such as `Authorization`. They are encrypted and never
-     * returned.
-     */
-    headers?: { [key: string]: string; } | null | undefined;
-    /**
-     * Ids or names of the numbers whose events are sent. Default: all.
-     */
-    instances?: Array<string> | null | undefined;
-    /**
-     * Whether the statuses of the messages of campaigns are left out.
-     */
-    skip_batch_statuses?: boolean | null | undefined;
-    /**
-     * Statuses of messages that are sent: `each` (default), `final` (all but `sent`) or `none`.
-     */
-    statuses?: StatusEvents | null | undefined;
-    /**
-     * URL to which events are posted, with `https` or `http`. An address in a private network
-     * needs the setting `webhooks.allow_networks` of the node.
-     */
-    url: string;
-    /**
-     * For the format `meta`: the URL must now answer Meta's challenge with this token. It is
-     * not stored.
-     */
-    verify_token?: string | null | undefined;
-}
-
-
-/**
  * Numbers to look up.
  * @export
  * @interface NumbersToCheck
@@ -7738,6 +7574,33 @@ export interface ReportInstance {
     is_deleted: boolean;
 }
 /**
+ * Which rows to send again, and when.
+ * @export
+ * @interface RetryInput
+ */
+export interface RetryInput {
+    /**
+     * Time at which unsent rows expire, or null for no such time. Default: that of the
+     * campaign.
+     */
+    end_at?: string | null | undefined;
+    /**
+     * Ids or names of 1 to 100 numbers of the same channel. Default: those of the campaign
+     * that still exist.
+     */
+    instances?: Array<string> | null | undefined;
+    /**
+     * Take only rows that ended in one of these ways: a `reason` or `channel_code` of
+     * `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the
+     * message twice. Default: expired rows and retryable failures.
+     */
+    reasons?: Array<string> | null | undefined;
+    /**
+     * Time at which the retry starts automatically (RFC 3339).
+     */
+    start_at?: string | null | undefined;
+}
+/**
  * A retry that is possible now.
  * @export
  * @interface RetryOption
@@ -9131,6 +8994,31 @@ export interface StopButtonChoice {
 
 
 /**
+ * A quick reply of an existing template that opts out.
+ * @export
+ * @interface StopButtonInput
+ */
+export interface StopButtonInput {
+    /**
+     * Id or name of a number that has the template.
+     */
+    instance: string;
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * Name of the template.
+     */
+    name: string;
+    /**
+     * What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
+     */
+    scope?: OptOutScope | null | undefined;
+}
+
+
+/**
  * A recipient who opted out.
  * @export
  * @interface Suppression
@@ -9161,6 +9049,32 @@ export interface Suppression {
      * recipient chose it.
      */
     source: OptOutSource;
+}
+
+
+/**
+ * A recipient who opts out.
+ * @export
+ * @interface SuppressionInput
+ */
+export interface SuppressionInput {
+    /**
+     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null | undefined;
+    /**
+     * Phone number, or the user id of a recipient who hides it.
+     */
+    phone_number: string;
+    /**
+     * Reason for the opt-out, for your records.
+     */
+    reason?: string | null | undefined;
+    /**
+     * What the recipient opts out of: `all` messages (default) or `marketing` only.
+     */
+    scope?: OptOutScope | null | undefined;
 }
 
 
@@ -9385,6 +9299,25 @@ export interface TemplateChange {
      * Identifies the new text in `POST /batches/{id}/accept-template`.
      */
     version: string;
+}
+/**
+ * A saved text: a message text with variables.
+ * @export
+ * @interface TemplateInput
+ */
+export interface TemplateInput {
+    /**
+     * Text of the message. `{{name}}` inserts the value of the variable `name`.
+     */
+    content: string;
+    /**
+     * `text`.
+     */
+    message_type?: string | null | undefined;
+    /**
+     * Name of the saved text. Unique in the account.
+     */
+    name: string;
 }
 /**
  * A page of a list, in the format of Laravel's paginator.
@@ -10355,6 +10288,73 @@ export interface WebhookGap {
      */
     until: string;
 }
+/**
+ * A webhook to create.
+ * @export
+ * @interface WebhookInput
+ */
+export interface WebhookInput {
+    /**
+     * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
+     * followed.
+     */
+    accept_redirects?: boolean | null | undefined;
+    /**
+     * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
+     * `played`, the statuses of templates, and those of messages that Zajil did not send.
+     * The filters `events` and `statuses` do not apply to these posts, whose `webhook-id`
+     * header starts with `change-`.
+     */
+    all_changes?: boolean | null | undefined;
+    /**
+     * Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
+     * what has happened since its creation, up to 7 days.
+     */
+    enabled?: boolean | null | undefined;
+    /**
+     * Types of the events. Default: all.
+     */
+    events?: Array<EventType> | null | undefined;
+    /**
+     * Maximum number of events in a post, from 1 to 100. Default: 1. With more than 1, every
+     * body has the type `events`, and `data.events` is a list of events.
+     */
+    events_per_post?: number | null | undefined;
+    /**
+     * `zajil` (default), or `meta` for inbound messages and statuses as the Cloud API posts
+     * them. It cannot be changed later.
+     */
+    format?: WebhookFormat | null | undefined;
+    /**
+     * Headers that every post gets, such as `Authorization`. They are encrypted and never
+     * returned.
+     */
+    headers?: { [key: string]: string; } | null | undefined;
+    /**
+     * Ids or names of the numbers whose events are sent. Default: all.
+     */
+    instances?: Array<string> | null | undefined;
+    /**
+     * Whether the statuses of the messages of campaigns are left out.
+     */
+    skip_batch_statuses?: boolean | null | undefined;
+    /**
+     * Statuses of messages that are sent: `each` (default), `final` (all but `sent`) or `none`.
+     */
+    statuses?: StatusEvents | null | undefined;
+    /**
+     * URL to which events are posted, with `https` or `http`. An address in a private network
+     * needs the setting `webhooks.allow_networks` of the node.
+     */
+    url: string;
+    /**
+     * For the format `meta`: the URL must now answer Meta's challenge with this token. It is
+     * not stored.
+     */
+    verify_token?: string | null | undefined;
+}
+
+
 /**
  * A page of a list, in the format of Laravel's paginator.
  * @export

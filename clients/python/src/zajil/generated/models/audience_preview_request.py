@@ -11,7 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field
 from typing import Any, ClassVar, Dict, List
 from zajil.generated.models.audience import Audience
-from zajil.generated.models.new_batch import NewBatch
+from zajil.generated.models.batch_input import BatchInput
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -21,7 +21,7 @@ class AudiencePreviewRequest(BaseModel):
     A campaign, and the audience that it would take.
     """ # noqa: E501
     audience: Audience = Field(description="As in `POST /batches/{id}/audience`.")
-    batch: NewBatch = Field(description="As in `POST /batches`.")
+    batch: BatchInput = Field(description="As in `POST /batches`.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["audience", "batch"]
 
@@ -91,7 +91,7 @@ class AudiencePreviewRequest(BaseModel):
 
         _obj = cls.model_validate({
             "audience": Audience.from_dict(obj["audience"]) if obj.get("audience") is not None else None,
-            "batch": NewBatch.from_dict(obj["batch"]) if obj.get("batch") is not None else None
+            "batch": BatchInput.from_dict(obj["batch"]) if obj.get("batch") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

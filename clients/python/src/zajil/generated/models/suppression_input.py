@@ -10,19 +10,21 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from zajil.generated.models.opt_out_scope import OptOutScope
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewTemplate(BaseModel):
+class SuppressionInput(BaseModel):
     """
-    A saved text: a message text with variables.
+    A recipient who opts out.
     """ # noqa: E501
-    content: StrictStr = Field(description="Text of the message. `{{name}}` inserts the value of the variable `name`.", json_schema_extra={"examples": ["Hello {{name}}"]})
-    message_type: Optional[StrictStr] = Field(default=None, description="`text`.")
-    name: StrictStr = Field(description="Name of the saved text. Unique in the account.")
+    country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
+    phone_number: StrictStr = Field(description="Phone number, or the user id of a recipient who hides it.", json_schema_extra={"examples": ["+966507654321"]})
+    reason: Optional[StrictStr] = Field(default=None, description="Reason for the opt-out, for your records.")
+    scope: Optional[OptOutScope] = Field(default=None, description="What the recipient opts out of: `all` messages (default) or `marketing` only.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["content", "message_type", "name"]
+    __properties: ClassVar[List[str]] = ["country", "phone_number", "reason", "scope"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -43,7 +45,7 @@ class NewTemplate(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewTemplate from a JSON string"""
+        """Create an instance of SuppressionInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -71,16 +73,26 @@ class NewTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
-        # set to None if message_type (nullable) is None
+        # set to None if country (nullable) is None
         # and model_fields_set contains the field
-        if self.message_type is None and "message_type" in self.model_fields_set:
-            _dict['message_type'] = None
+        if self.country is None and "country" in self.model_fields_set:
+            _dict['country'] = None
+
+        # set to None if reason (nullable) is None
+        # and model_fields_set contains the field
+        if self.reason is None and "reason" in self.model_fields_set:
+            _dict['reason'] = None
+
+        # set to None if scope (nullable) is None
+        # and model_fields_set contains the field
+        if self.scope is None and "scope" in self.model_fields_set:
+            _dict['scope'] = None
 
         return _dict
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewTemplate from a dict"""
+        """Create an instance of SuppressionInput from a dict"""
         if obj is None:
             return None
 
@@ -88,9 +100,10 @@ class NewTemplate(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
-            "content": obj.get("content"),
-            "message_type": obj.get("message_type"),
-            "name": obj.get("name")
+            "country": obj.get("country"),
+            "phone_number": obj.get("phone_number"),
+            "reason": obj.get("reason"),
+            "scope": obj.get("scope")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -8,23 +8,24 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
-from zajil.generated.models.opt_out_scope import OptOutScope
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewStopButton(BaseModel):
+class ContactInput(BaseModel):
     """
-    A quick reply of an existing template that opts out.
+    A contact to create.
     """ # noqa: E501
-    instance: StrictStr = Field(description="Id or name of a number that has the template.", json_schema_extra={"examples": ["my-instance"]})
-    label: StrictStr = Field(description="Label of the quick reply.")
-    name: StrictStr = Field(description="Name of the template.")
-    scope: Optional[OptOutScope] = Field(default=None, description="What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.")
+    columns: Optional[Dict[str, StrictStr]] = Field(default=None, description="Texts by the name of their column, such as `City`.")
+    country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
+    group_id: Optional[StrictInt] = Field(default=None, description="Your own number for a group of contacts.")
+    label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
+    name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
+    phone_number: StrictStr = Field(description="Phone number. Unique in the account.", json_schema_extra={"examples": ["+966501234567"]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["instance", "label", "name", "scope"]
+    __properties: ClassVar[List[str]] = ["columns", "country", "group_id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -45,7 +46,7 @@ class NewStopButton(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewStopButton from a JSON string"""
+        """Create an instance of ContactInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -73,16 +74,36 @@ class NewStopButton(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
-        # set to None if scope (nullable) is None
+        # set to None if columns (nullable) is None
         # and model_fields_set contains the field
-        if self.scope is None and "scope" in self.model_fields_set:
-            _dict['scope'] = None
+        if self.columns is None and "columns" in self.model_fields_set:
+            _dict['columns'] = None
+
+        # set to None if country (nullable) is None
+        # and model_fields_set contains the field
+        if self.country is None and "country" in self.model_fields_set:
+            _dict['country'] = None
+
+        # set to None if group_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.group_id is None and "group_id" in self.model_fields_set:
+            _dict['group_id'] = None
+
+        # set to None if label (nullable) is None
+        # and model_fields_set contains the field
+        if self.label is None and "label" in self.model_fields_set:
+            _dict['label'] = None
+
+        # set to None if name (nullable) is None
+        # and model_fields_set contains the field
+        if self.name is None and "name" in self.model_fields_set:
+            _dict['name'] = None
 
         return _dict
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewStopButton from a dict"""
+        """Create an instance of ContactInput from a dict"""
         if obj is None:
             return None
 
@@ -90,10 +111,12 @@ class NewStopButton(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
-            "instance": obj.get("instance"),
+            "columns": obj.get("columns"),
+            "country": obj.get("country"),
+            "group_id": obj.get("group_id"),
             "label": obj.get("label"),
             "name": obj.get("name"),
-            "scope": obj.get("scope")
+            "phone_number": obj.get("phone_number")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -8,24 +8,21 @@ import pprint
 import re  # noqa: F401
 import json
 
-from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
-from typing_extensions import Annotated
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewRetry(BaseModel):
+class TemplateInput(BaseModel):
     """
-    Which rows to send again, and when.
+    A saved text: a message text with variables.
     """ # noqa: E501
-    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, or null for no such time. Default: that of the campaign.")
-    instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 numbers of the same channel. Default: those of the campaign that still exist.")
-    reasons: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Take only rows that ended in one of these ways: a `reason` or `channel_code` of `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the message twice. Default: expired rows and retryable failures.")
-    start_at: Optional[datetime] = Field(default=None, description="Time at which the retry starts automatically (RFC 3339).")
+    content: StrictStr = Field(description="Text of the message. `{{name}}` inserts the value of the variable `name`.", json_schema_extra={"examples": ["Hello {{name}}"]})
+    message_type: Optional[StrictStr] = Field(default=None, description="`text`.")
+    name: StrictStr = Field(description="Name of the saved text. Unique in the account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["end_at", "instances", "reasons", "start_at"]
+    __properties: ClassVar[List[str]] = ["content", "message_type", "name"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -46,7 +43,7 @@ class NewRetry(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewRetry from a JSON string"""
+        """Create an instance of TemplateInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -74,31 +71,16 @@ class NewRetry(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
-        # set to None if end_at (nullable) is None
+        # set to None if message_type (nullable) is None
         # and model_fields_set contains the field
-        if self.end_at is None and "end_at" in self.model_fields_set:
-            _dict['end_at'] = None
-
-        # set to None if instances (nullable) is None
-        # and model_fields_set contains the field
-        if self.instances is None and "instances" in self.model_fields_set:
-            _dict['instances'] = None
-
-        # set to None if reasons (nullable) is None
-        # and model_fields_set contains the field
-        if self.reasons is None and "reasons" in self.model_fields_set:
-            _dict['reasons'] = None
-
-        # set to None if start_at (nullable) is None
-        # and model_fields_set contains the field
-        if self.start_at is None and "start_at" in self.model_fields_set:
-            _dict['start_at'] = None
+        if self.message_type is None and "message_type" in self.model_fields_set:
+            _dict['message_type'] = None
 
         return _dict
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewRetry from a dict"""
+        """Create an instance of TemplateInput from a dict"""
         if obj is None:
             return None
 
@@ -106,10 +88,9 @@ class NewRetry(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
-            "end_at": obj.get("end_at"),
-            "instances": obj.get("instances"),
-            "reasons": obj.get("reasons"),
-            "start_at": obj.get("start_at")
+            "content": obj.get("content"),
+            "message_type": obj.get("message_type"),
+            "name": obj.get("name")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

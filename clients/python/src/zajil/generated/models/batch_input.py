@@ -27,7 +27,7 @@ from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewBatch(BaseModel):
+class BatchInput(BaseModel):
     """
     A campaign: messages for all rows of the lists that are uploaded to it.
     """ # noqa: E501
@@ -84,7 +84,7 @@ class NewBatch(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewBatch from a JSON string"""
+        """Create an instance of BatchInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -287,7 +287,7 @@ class NewBatch(BaseModel):
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewBatch from a dict"""
+        """Create an instance of BatchInput from a dict"""
         if obj is None:
             return None
 

@@ -18,7 +18,7 @@ from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewWebhook(BaseModel):
+class WebhookInput(BaseModel):
     """
     A webhook to create.
     """ # noqa: E501
@@ -56,7 +56,7 @@ class NewWebhook(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewWebhook from a JSON string"""
+        """Create an instance of WebhookInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -143,7 +143,7 @@ class NewWebhook(BaseModel):
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewWebhook from a dict"""
+        """Create an instance of WebhookInput from a dict"""
         if obj is None:
             return None
 

@@ -16,7 +16,7 @@ from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewChannelTemplate(BaseModel):
+class ChannelTemplateInput(BaseModel):
     """
     A template for WhatsApp to review.
     """ # noqa: E501
@@ -57,7 +57,7 @@ class NewChannelTemplate(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewChannelTemplate from a JSON string"""
+        """Create an instance of ChannelTemplateInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -150,7 +150,7 @@ class NewChannelTemplate(BaseModel):
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewChannelTemplate from a dict"""
+        """Create an instance of ChannelTemplateInput from a dict"""
         if obj is None:
             return None
 

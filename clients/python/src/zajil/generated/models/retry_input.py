@@ -8,23 +8,24 @@ import pprint
 import re  # noqa: F401
 import json
 
+from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
-from zajil.generated.models.opt_out_scope import OptOutScope
+from typing_extensions import Annotated
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
-class NewSuppression(BaseModel):
+class RetryInput(BaseModel):
     """
-    A recipient who opts out.
+    Which rows to send again, and when.
     """ # noqa: E501
-    country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
-    phone_number: StrictStr = Field(description="Phone number, or the user id of a recipient who hides it.", json_schema_extra={"examples": ["+966507654321"]})
-    reason: Optional[StrictStr] = Field(default=None, description="Reason for the opt-out, for your records.")
-    scope: Optional[OptOutScope] = Field(default=None, description="What the recipient opts out of: `all` messages (default) or `marketing` only.")
+    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, or null for no such time. Default: that of the campaign.")
+    instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 numbers of the same channel. Default: those of the campaign that still exist.")
+    reasons: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Take only rows that ended in one of these ways: a `reason` or `channel_code` of `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the message twice. Default: expired rows and retryable failures.")
+    start_at: Optional[datetime] = Field(default=None, description="Time at which the retry starts automatically (RFC 3339).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["country", "phone_number", "reason", "scope"]
+    __properties: ClassVar[List[str]] = ["end_at", "instances", "reasons", "start_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -45,7 +46,7 @@ class NewSuppression(BaseModel):
 
     @classmethod
     def from_json(cls, json_str: str) -> Optional[Self]:
-        """Create an instance of NewSuppression from a JSON string"""
+        """Create an instance of RetryInput from a JSON string"""
         return cls.from_dict(json.loads(json_str))
 
     def to_dict(self) -> Dict[str, Any]:
@@ -73,26 +74,31 @@ class NewSuppression(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
-        # set to None if country (nullable) is None
+        # set to None if end_at (nullable) is None
         # and model_fields_set contains the field
-        if self.country is None and "country" in self.model_fields_set:
-            _dict['country'] = None
+        if self.end_at is None and "end_at" in self.model_fields_set:
+            _dict['end_at'] = None
 
-        # set to None if reason (nullable) is None
+        # set to None if instances (nullable) is None
         # and model_fields_set contains the field
-        if self.reason is None and "reason" in self.model_fields_set:
-            _dict['reason'] = None
+        if self.instances is None and "instances" in self.model_fields_set:
+            _dict['instances'] = None
 
-        # set to None if scope (nullable) is None
+        # set to None if reasons (nullable) is None
         # and model_fields_set contains the field
-        if self.scope is None and "scope" in self.model_fields_set:
-            _dict['scope'] = None
+        if self.reasons is None and "reasons" in self.model_fields_set:
+            _dict['reasons'] = None
+
+        # set to None if start_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.start_at is None and "start_at" in self.model_fields_set:
+            _dict['start_at'] = None
 
         return _dict
 
     @classmethod
     def from_dict(cls, obj: Optional[Dict[str, Any]]) -> Optional[Self]:
-        """Create an instance of NewSuppression from a dict"""
+        """Create an instance of RetryInput from a dict"""
         if obj is None:
             return None
 
@@ -100,10 +106,10 @@ class NewSuppression(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
-            "country": obj.get("country"),
-            "phone_number": obj.get("phone_number"),
-            "reason": obj.get("reason"),
-            "scope": obj.get("scope")
+            "end_at": obj.get("end_at"),
+            "instances": obj.get("instances"),
+            "reasons": obj.get("reasons"),
+            "start_at": obj.get("start_at")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

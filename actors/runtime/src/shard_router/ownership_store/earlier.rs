@@ -116,8 +116,78 @@ async fn reserve_epoch(
 
 #[cfg(test)]
 mod tests {
+    use parking_lot::Mutex;
+    use zajil_model::cluster::lease::shard::ShardOwner;
+    use zajil_model::cluster::lease::{Incarnation, NodeId};
+    use zajil_storage::RowStore as _;
+    use zajil_storage_engines::MemoryStore;
+    use zajil_tasks::boxed;
+
     use super::*;
     use crate::rows::testing::assert_key;
+
+    const GROUP: ShardGroup = ShardGroup::of(Shard::of(7));
+
+    /// One group whose heads have epoch 5. Records the epochs of its merges.
+    #[derive(Default)]
+    struct OneGroup(Mutex<Vec<Epoch>>);
+
+    #[boxed]
+    impl Singles for OneGroup {
+        async fn unmerged_groups(&self) -> Result<Vec<(ShardGroup, Epoch)>, StoreError> {
+            let is_unmerged = self.0.lock().is_empty();
+            Ok(Vec::from_iter(is_unmerged.then_some((GROUP, Epoch(5)))))
+        }
+
+        async fn merge(&self, _group: ShardGroup, epoch: Epoch) -> Result<(), StoreError> {
+            self.0.lock().push(epoch);
+            Ok(())
+        }
+    }
+
+    fn owned(epoch: u64) -> ShardRow {
+        let (node, incarnation) = (NodeId(1), Incarnation(1));
+        ShardRow {
+            owner: Some(ShardOwner { node, incarnation }),
+            epoch: Epoch(epoch),
+            next: None,
+        }
+    }
+
+    #[tokio::test]
+    async fn group_is_merged_once_above_all_its_epochs() {
+        let single = SINGLE_OWNERS.row(GROUP.number(), GROUP.shards().last().unwrap());
+        let cases = [
+            (vec![], 6),
+            (vec![single.put(&owned(8))], 9),
+            (vec![owner_row(GROUP).put(&owned(11))], 12),
+        ];
+        for (rows, epoch) in cases {
+            let (store, singles) = (MemoryStore::new(), OneGroup::default());
+            store.write(rows).await.unwrap();
+            let reports = Mutex::new(Vec::new());
+            let progress = |done, all| reports.lock().push((done, all));
+
+            merge_all(&store, &singles, &progress).await.unwrap();
+            merge_all(&store, &singles, &progress).await.unwrap();
+
+            let row = owner_row(GROUP).get(&store).await.unwrap().unwrap();
+            assert_eq!((row.owner, row.epoch), (None, Epoch(epoch)));
+            assert_eq!(*singles.0.lock(), [Epoch(epoch)]);
+            assert_eq!(*reports.lock(), [(1, 1)]);
+        }
+    }
+
+    #[tokio::test]
+    async fn late_merge_takes_the_group_from_no_owner() {
+        let (store, row) = (MemoryStore::new(), owner_row(GROUP));
+        row.set(&store, &owned(7)).await.unwrap();
+
+        let late = reserve_epoch(&store, GROUP, ShardRow::default(), Epoch(5)).await;
+
+        assert!(matches!(late, Err(StoreError::Fenced { .. })));
+        assert_eq!(row.get(&store).await, Ok(Some(owned(7))));
+    }
 
     #[test]
     fn stored_key_stays_the_same() {

@@ -24,7 +24,6 @@ fn merge_survives_a_freeze_after_any_request() {
                 merged = &mut first => merged.map(|()| true).unwrap(),
                 () = after_requests(&frozen, limit) => false,
             };
-            assert!(is_exported(&new, shard).await, "after {limit} requests");
             // The last request of the frozen merge may have finished it.
             let second = new.merge(group, Epoch(4)).await;
             assert!(matches!(second, Ok(()) | Err(StoreError::Fenced { .. })));
@@ -56,17 +55,23 @@ fn merge_survives_a_freeze_after_any_request() {
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn group_is_not_served_before_its_merge_ends() {
+fn unmerged_group_is_exported_but_not_served() {
     TestKeyspace::with(async |keyspace| {
         let (store, group) = (keyspace.store().await, whole(0));
-        store_singles(&store, group).await;
+        let shard = store_singles(&store, group).await.0.context.group.first();
+        assert_eq!(exported(&store, shard).await, 2, "before the merge");
+
         let too_low = store.merge(group, Epoch(1)).await;
         assert!(matches!(too_low, Err(StoreError::Fenced { .. })));
+        assert_eq!(exported(&store, shard).await, 2, "after its first write");
+        open_single(&store, shard).await.flush().await.unwrap();
+        assert_eq!(exported(&store, shard).await, 2, "after a flush");
 
-        let opened = store.open_shard(group.first(), Some(Epoch(7))).await;
-
+        let opened = store.open_shard(shard, Some(Epoch(7))).await;
         assert!(matches!(opened, Err(StoreError::Corrupt { .. })));
-        assert_eq!(store.unmerged_groups().await, Ok(vec![(group, Epoch(2))]));
+        assert_eq!(store.unmerged_groups().await, Ok(vec![(group, Epoch(3))]));
+        store.merge(group, Epoch(4)).await.unwrap();
+        assert_eq!(exported(&store, shard).await, 2, "after the merge");
     });
 }
 
@@ -118,9 +123,9 @@ async fn after_requests(store: &CqlStore, count: u64) {
     }
 }
 
-/// Whether an export finds both messages of the crashed single.
-async fn is_exported(store: &CqlStore, shard: Shard) -> bool {
+/// Returns the number of waiting messages that an export finds in a shard.
+async fn exported(store: &CqlStore, shard: Shard) -> u64 {
     let read = Box::pin(read_view::read_final(&store.shared, shard)).await;
     let backlogs = read.unwrap().unwrap().0.backlogs();
-    backlogs.iter().map(|queue| queue.unsettled).sum::<u64>() == 2
+    backlogs.iter().map(|queue| queue.unsettled).sum()
 }

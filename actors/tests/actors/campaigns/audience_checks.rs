@@ -62,7 +62,7 @@ async fn no_row_leaves_until_the_next_owner_has_checked() {
     let waiting = campaign.view_after(20).await;
     assert_eq!(campaign.cluster.whatsapp.frames().len(), 0);
     assert!(waiting.check.unwrap().error.is_some());
-    let detail = waiting.waiting[0].wait.detail;
+    let detail = waiting.waiting[0].wait.detail.clone();
     assert_eq!(detail, Some(WaitDetail::AudienceCheck));
 
     campaign.cluster.kill(campaign.checker);

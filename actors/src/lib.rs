@@ -32,6 +32,7 @@ pub mod callbacks;
 pub mod channel_templates;
 pub mod conversions;
 pub mod engine;
+pub mod fence;
 pub mod migration;
 pub mod people;
 pub mod replies;

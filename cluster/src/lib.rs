@@ -24,7 +24,6 @@
 mod cluster;
 pub mod config;
 mod drain;
-mod earlier;
 mod incarnation;
 mod incarnation_store;
 mod lease;

@@ -17,8 +17,6 @@ use zajil_model::cluster::lease::NodeId;
 use zajil_model::id::{Epoch, Shard};
 use zajil_tasks::boxed;
 
-use crate::membership::Protocols;
-
 mod client_connection;
 mod config;
 mod dialer;
@@ -47,12 +45,6 @@ pub use tcp::{LinkSettings, TcpLink};
 pub use tls::{
     CredentialFiles, Credentials, CredentialsError, MissingCredentials, PeerCertificateError,
     check_security,
-};
-
-/// Versions of the link protocol that this node supports.
-pub const PROTOCOLS: Protocols = Protocols {
-    oldest: handshake::OLDEST,
-    newest: handshake::NEWEST,
 };
 
 /// Maximum length of a control request or reply. A longer message would delay the next ones.

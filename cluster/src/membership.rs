@@ -71,8 +71,6 @@ pub struct Peer {
     pub draining: bool,
     /// Rises each time the peer acquired or released shards.
     pub shards_version: u64,
-    /// Versions of the link protocol that it supports.
-    pub protocols: Protocols,
     /// Software version.
     pub version: String,
 }
@@ -85,13 +83,6 @@ impl Peer {
             PeerUpdate::ShardsVersion(version) => self.shards_version = version,
         }
     }
-}
-
-/// Supported versions of the link protocol: `oldest`, `newest` and all between them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Protocols {
-    pub oldest: u16,
-    pub newest: u16,
 }
 
 /// The peers as one node sees them at one time. Each node occurs once.

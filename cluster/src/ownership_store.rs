@@ -109,11 +109,7 @@ pub struct Member {
     pub link: SocketAddr,
     /// Address of the API. `None` if it is not published to other nodes.
     pub api: Option<SocketAddr>,
-    /// Not part of the lease row, whose bytes all versions compare. The row that a removed node of
-    /// version 0.6 or earlier has left has no report.
+    /// Which nodes it cannot reach. A row without a report means that there is no trouble.
     #[serde(default)]
     pub reach: Reach,
-    /// The newest stored format that the node reads. Versions up to 0.7 leave it out, so it is 0.
-    #[serde(default)]
-    pub format: u32,
 }

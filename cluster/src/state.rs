@@ -11,7 +11,6 @@ use zajil_model::cluster::lease::holder::LeaseHolder;
 use zajil_model::cluster::lease::{LeaseRow, NodeId, NodeState};
 use zajil_model::cluster::placement::reach::Role;
 use zajil_model::cluster::shard_group::{GROUP_SHARDS, ShardGroup};
-use zajil_model::cluster::upgrade::NEWEST_FORMAT;
 use zajil_model::time::Mono;
 
 use crate::cluster::{ClusterPorts, Config};
@@ -152,7 +151,6 @@ impl ClusterState {
             link: self.config.link,
             api: self.config.api,
             reach,
-            format: NEWEST_FORMAT,
         }
     }
 

@@ -24,27 +24,12 @@ use zajil_tasks::{SpawnBoxed as _, Task, Tasks};
 use crate::config::ClusterStoreConfig;
 use crate::config::Config;
 use crate::node::ProcessHooks;
-use zajil_node_host::data_dir;
+use zajil_node_host::data_dir::{self, NodeEndpoints};
 
-/// Opens the shared store if one is configured, else the embedded store in the data folder.
-///
-/// # Errors
-/// The folder is in use or damaged, or the database is unreachable or unsuitable.
-pub async fn open_store(
-    config: &Config,
-    clock: &Arc<dyn Clock>,
-    process: &ProcessHooks,
-) -> Result<Arc<dyn Store>> {
-    match &config.shared {
-        None => open_embedded(config, clock, process).await,
-        #[cfg(feature = "cluster")]
-        Some(shared) => {
-            let cql = database(config, shared, clock);
-            open_on_thread(&Handle::current(), move || CqlStore::open(cql)).await
-        }
-        #[cfg(not(feature = "cluster"))]
-        Some(_) => Err(crate::left_out::LeftOut::Cluster.into()),
-    }
+/// Opens the shared store, and creates what its keyspace lacks.
+#[cfg(feature = "cluster")]
+pub(crate) async fn open_database(database: CqlConfig) -> Result<Arc<dyn Store>> {
+    open_on_thread(&Handle::current(), move || CqlStore::open(database)).await
 }
 
 /// Returns the configuration of the shared store.
@@ -62,7 +47,8 @@ pub fn database(config: &Config, shared: &ClusterStoreConfig, clock: &Arc<dyn Cl
     }
 }
 
-async fn open_embedded(
+/// Opens the embedded store in the data folder.
+pub(crate) async fn open_embedded(
     config: &Config,
     clock: &Arc<dyn Clock>,
     process: &ProcessHooks,
@@ -100,8 +86,8 @@ where
 /// Listeners that are bound, but do not serve requests yet.
 #[derive(Debug)]
 pub struct BoundListeners {
-    api: TcpListener,
-    operations: TcpListener,
+    pub(crate) api: TcpListener,
+    pub(crate) operations: TcpListener,
     pub addresses: ListenAddresses,
 }
 
@@ -112,6 +98,17 @@ pub struct ListenAddresses {
     pub api: SocketAddr,
     /// Health checks, metrics and operator commands.
     pub operations: SocketAddr,
+}
+
+impl ListenAddresses {
+    /// Returns how commands find this process.
+    pub(crate) fn endpoints(self) -> NodeEndpoints {
+        NodeEndpoints {
+            pid: std::process::id(),
+            api: self.api,
+            operations: self.operations,
+        }
+    }
 }
 
 impl BoundListeners {

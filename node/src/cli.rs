@@ -152,6 +152,9 @@ pub enum Command {
     /// Show the log level of a running node, or change it until the node restarts.
     LogLevel(log_level::LogLevelArgs),
     /// Check the settings, and print each value and where it comes from.
+    ///
+    /// In a cluster, the command also reads from the database whether this version needs all nodes
+    /// stopped. It changes nothing, and only warns if it cannot reach the database.
     #[command(after_help = examples(&["zajil check --config zajil.toml"]))]
     Check(check::CheckArgs),
     /// Create the keys of a cluster, show its nodes, or shut a node down gracefully.

@@ -12,6 +12,7 @@ use parking_lot::RwLock;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::engine::{Engine, OwnerRequestServer};
+use zajil_actors::fence::{Fence, Report};
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::link::{
@@ -27,11 +28,13 @@ use zajil_model::cluster::lease::{Incarnation, NodeId};
 use zajil_model::time::Clock;
 use zajil_node_host::data_dir;
 use zajil_storage::Store;
+use zajil_storage_engines::cql::KeyspaceProbe;
 use zajil_tasks::Tasks;
 
-use crate::config::ClusterStoreConfig;
+use crate::config::{ClusterStoreConfig, Config};
 use crate::gossip_service::{GossipService, NodeIdentity};
 use crate::node::ProcessHooks;
+use crate::{assembly, left_out};
 
 pub(crate) const GOSSIP_KEY_FILE: &str = "gossip.key";
 
@@ -151,6 +154,41 @@ impl ClusterSetup {
         })
     }
 
+    /// Opens the shared store, and shuts the nodes of earlier formats out. While one of them runs,
+    /// this only reads the keyspace, and waits.
+    ///
+    /// # Errors
+    /// The database is unreachable or unsuitable, or the keyspace belongs to another cluster or has
+    /// a newer format.
+    pub async fn open_store(
+        &self,
+        config: &Config,
+        clock: &Arc<dyn Clock>,
+        report: Report<'_>,
+    ) -> Result<Arc<dyn Store>> {
+        const FAILED: &str = "cannot check for nodes of an earlier version";
+        let settings = &self.settings;
+        let database = assembly::database(config, settings, clock);
+        let mut fence = Fence::new(Arc::clone(clock));
+        let probe = KeyspaceProbe::connect(&database).await;
+        if let Some(probe) = probe.context("cannot open the store")? {
+            fence.await_stop(&probe, report).await.context(FAILED)?;
+        }
+        let store = assembly::open_database(database).await?;
+        left_out::check_data(&*store).await?;
+        // Before the fence, so that a wrong setting cannot upgrade the keyspace of another cluster.
+        let rows = StoredOwnership::new(store.clone(), clock.clone());
+        let stored_cluster = rows.cluster(&settings.cluster).await?;
+        ensure!(
+            stored_cluster == settings.cluster,
+            "keyspace {} belongs to cluster {stored_cluster}, but this node belongs to cluster {}: set cluster.id or storage.keyspace",
+            settings.keyspace,
+            settings.cluster
+        );
+        fence.close(&*store, report).await.context(FAILED)?;
+        Ok(store)
+    }
+
     /// Returns what the engine needs to share work with other nodes.
     pub fn cluster_access(&self) -> ClusterAccess {
         ClusterAccess {
@@ -162,8 +200,8 @@ impl ClusterSetup {
     /// Starts the link and gossip, and joins the cluster. Returns when the node is a member.
     ///
     /// # Errors
-    /// Another process runs as this node, the node does not match the cluster or the versions of
-    /// its nodes, or an address cannot be used.
+    /// Another process runs as this node, the node has other keys than the cluster, or an address
+    /// cannot be used.
     pub async fn join(
         self,
         engine: &Engine,
@@ -186,13 +224,6 @@ impl ClusterSetup {
         self.link
             .listen(self.listener, Arc::new(self.request_server))?;
         let rows = StoredOwnership::new(store.clone(), clock.clone());
-        let stored_cluster = rows.cluster(&settings.cluster).await?;
-        ensure!(
-            stored_cluster == settings.cluster,
-            "keyspace {} belongs to cluster {stored_cluster}, but this node belongs to cluster {}: set cluster.id or storage.keyspace",
-            settings.keyspace,
-            settings.cluster
-        );
         let node = NodeId(settings.node);
         let stored_authority = rows.authority(node, &self.authority).await?;
         ensure!(
@@ -205,7 +236,6 @@ impl ClusterSetup {
         );
         let rows: Arc<dyn OwnershipStore> = Arc::new(rows);
         self.addresses.refresh(&rows).await?;
-        engine.prepare_to_join().await?;
         let api = SocketAddr::new(link.ip(), api.port());
         let ports = ClusterPorts {
             ownership_store: rows.clone(),

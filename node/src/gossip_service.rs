@@ -10,7 +10,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use zajil_cluster::Cluster;
 use zajil_cluster::config::gossip::GossipConfig;
-use zajil_cluster::link::PROTOCOLS;
 use zajil_cluster::membership::gossip::{Gossip, GossipPorts};
 use zajil_cluster::membership::{Membership, MembershipView, Peer, PeerUpdate};
 use zajil_model::cluster::lease::{Incarnation, NodeId};
@@ -141,7 +140,6 @@ impl GossipService {
             lease_sequence: 0,
             draining: false,
             shards_version: 0,
-            protocols: PROTOCOLS,
             version: env!("CARGO_PKG_VERSION").to_owned(),
         };
         let current = self.current.lock();

@@ -19,6 +19,7 @@ pub mod maintenance;
 pub mod node;
 pub mod runtime;
 pub mod secret_keys;
+pub mod start_notice;
 mod steady_clock;
 mod systemd;
 pub mod telemetry;

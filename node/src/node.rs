@@ -26,6 +26,7 @@ use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
 use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::Config;
 use crate::first_run::{FirstRunReport, log_missing_account};
+use crate::start_notice::{StartNotice, StartStatus};
 use crate::steady_clock::{START_WAIT, SteadyClock, await_correction};
 use crate::telemetry::MetricsRecorder;
 use crate::{egress, left_out, maintenance, secret_keys, webhooks};
@@ -67,6 +68,7 @@ pub struct ProcessHooks {
     pub polling: PollingThreads,
     /// `None` if several nodes share the log.
     pub log_filter: Option<Arc<dyn LogFilter>>,
+    pub start_status: StartStatus,
 }
 
 pub type AdjustStore = Arc<dyn Fn(EmbeddedConfig) -> EmbeddedConfig + Send + Sync>;
@@ -93,6 +95,7 @@ impl ProcessHooks {
             sending: Some(sending),
             polling,
             log_filter: Some(log_filter),
+            start_status: StartStatus::default(),
         }
     }
 
@@ -106,6 +109,7 @@ impl ProcessHooks {
             sending: None,
             polling: PollingThreads::default(),
             log_filter: None,
+            start_status: StartStatus::default(),
         }
     }
 }
@@ -132,7 +136,8 @@ impl Node {
         Self::start_in(config, ProcessHooks::shared()).await
     }
 
-    /// Starts a node. It accepts requests when this returns.
+    /// Starts a node. It accepts requests when this returns. Before that, it waits for the nodes of
+    /// an earlier format to stop, and converts their data.
     ///
     /// # Errors
     /// The data folder is in use or damaged, or an address is not available.
@@ -144,13 +149,24 @@ impl Node {
         let stopping = CancellationToken::new();
         // Bind first, to report a used port before a store is opened and replayed.
         let bound = BoundListeners::bind(&config).await?;
+        let notice = StartNotice::new(&bound, &config, &process.start_status);
+        let report = |sentence: &str| notice.show(sentence);
         #[cfg(feature = "cluster")]
         let cluster_setup = match &config.shared {
             Some(shared) => Some(ClusterSetup::prepare(shared, &config.data_dir, &*clock).await?),
             None => None,
         };
-        let store = assembly::open_store(&config, &clock, &process).await?;
-        left_out::check_data(&*store).await?;
+        #[cfg(feature = "cluster")]
+        let store = match &cluster_setup {
+            Some(setup) => {
+                // Commands need the token to ask why the node waits.
+                operator_token(&config)?;
+                Box::pin(setup.open_store(&config, &clock, &report)).await?
+            }
+            None => open_alone(&config, &clock, &process).await?,
+        };
+        #[cfg(not(feature = "cluster"))]
+        let store = open_alone(&config, &clock, &process).await?;
         // A node of a cluster compares its clock with that of the database instead.
         if let (Some(last_run), None) = (last_run, &config.shared) {
             let limit = START_WAIT.min(config.retention_pause);
@@ -160,6 +176,9 @@ impl Node {
             maintenance::inherit_record(&config, &*store).await;
         }
         let token = operator_token(&config)?;
+        let is_cluster = config.shared.is_some();
+        zajil_actors::migration::before_serving(&store, &clock, is_cluster, &report).await?;
+        notice.on_upgraded();
         #[cfg(not(feature = "cluster"))]
         let cluster_access = ClusterAccess::alone();
         #[cfg(feature = "cluster")]
@@ -201,14 +220,11 @@ impl Node {
             process.polling.clone(),
             addresses.api,
         );
-        let endpoints = NodeEndpoints {
-            pid: std::process::id(),
-            api: addresses.api,
-            operations: addresses.operations,
-        };
+        notice.end().await;
         // Before `/readyz` answers: a script that has waited for it then runs commands, which find
         // the node by this file.
-        endpoints
+        addresses
+            .endpoints()
             .write(&config.data_dir)
             .context("cannot write to the data folder")?;
         let listeners = bound.serve(
@@ -340,6 +356,19 @@ impl ShutdownBudget {
             time
         }
     }
+}
+
+/// Opens the store of a single node. The lock of its folder has shown that no earlier version runs.
+async fn open_alone(
+    config: &Config,
+    clock: &Arc<dyn Clock>,
+    process: &ProcessHooks,
+) -> Result<Arc<dyn Store>> {
+    let store = assembly::open_embedded(config, clock, process).await?;
+    left_out::check_data(&*store).await?;
+    let raised = store.raise_format().await;
+    raised.context("cannot store the format of the data folder")?;
+    Ok(store)
 }
 
 async fn start_engine(

@@ -10,6 +10,10 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 use std::{env, io};
 
+use tokio::time::timeout;
+
+use crate::start_notice::StartStatus;
+
 pub(crate) mod journal;
 
 /// Time by which each notification postpones the start timeout. It is much longer than the
@@ -26,11 +30,23 @@ pub(crate) fn notify_ready() {
     notify("READY=1");
 }
 
-/// Keeps the start from timing out, for as long as this future is polled.
-pub(crate) async fn extend_start_timeout() -> Infallible {
+/// Passes the status of a start on, for as long as this future is polled. Keeps the start from
+/// timing out while it has a status, or all the time if `is_unlimited`.
+pub(crate) async fn follow_start(status: &StartStatus, is_unlimited: bool) -> Infallible {
+    let (mut changes, mut shown) = (status.subscribe(), None);
     loop {
-        notify(&format!("EXTEND_TIMEOUT_USEC={}", EXTENSION.as_micros()));
-        tokio::time::sleep(EXTENSION_INTERVAL).await;
+        let current = changes.borrow_and_update().clone();
+        if current != shown {
+            notify(&format!(
+                "STATUS={}",
+                current.as_deref().unwrap_or_default()
+            ));
+            shown = current;
+        }
+        if is_unlimited || shown.is_some() {
+            notify(&format!("EXTEND_TIMEOUT_USEC={}", EXTENSION.as_micros()));
+        }
+        timeout(EXTENSION_INTERVAL, changes.changed()).await.ok();
     }
 }
 

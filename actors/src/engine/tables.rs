@@ -334,6 +334,9 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
         runtime::shard_router::ownership_store::AUTHORITY.declaration,
         Nobody,
     ),
+    (crate::fence::earlier::LEASES.declaration, Nobody),
+    (crate::fence::earlier::MEMBERS.declaration, Nobody),
+    (crate::fence::earlier::STAGE.declaration, Nobody),
     (
         runtime::shard_router::ownership_store::CLOCK.declaration,
         Nobody,

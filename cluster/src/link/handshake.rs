@@ -10,10 +10,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use zajil_model::cluster::lease::NodeId;
+use zajil_model::format::FORMAT;
 
 use super::config::Identity;
 use super::{TrafficClass, tls::PeerCertificateError};
-use crate::earlier;
 
 /// First bytes of every hello. A peer that sends anything else is not a node.
 const MAGIC: [u8; 8] = *b"zajil\x01lk";
@@ -21,26 +21,16 @@ const MAGIC: [u8; 8] = *b"zajil\x01lk";
 /// Maximum length of a hello. Small, because any peer that reaches the port can send one.
 const LIMIT: usize = 4 << 10;
 
-/// Oldest protocol version that this node supports.
-pub(super) const OLDEST: u16 = 1;
-
-/// Newest protocol version that this node supports.
-pub(super) const NEWEST: u16 = 1;
-
 /// Identity of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hello {
-    /// Oldest protocol version that the node supports.
-    pub(super) oldest: u16,
-    /// Newest protocol version that the node supports.
-    pub(super) newest: u16,
+    /// The [format number](zajil_model::format) of the node; 0 if it names none.
+    #[serde(default)]
+    pub(super) format: u8,
     pub(super) cluster: String,
     pub(super) node: u64,
     pub(super) incarnation: u64,
-    /// Optional features of the node, one bit each. None is defined yet.
-    #[serde(default)]
-    pub(super) features: u64,
-    /// Version of the program.
+    /// Version of the program, for display only.
     #[serde(default)]
     pub(super) software: String,
 }
@@ -72,11 +62,11 @@ pub enum HandshakeError {
     #[error("the peer belongs to cluster {theirs}, this node to {ours}")]
     OtherCluster { theirs: String, ours: String },
     #[error(
-        "the peer supports protocol versions {oldest} to {newest}, this node {OLDEST} to {NEWEST}"
+        "the peer has {} format than this node ({FORMAT}): stop the node with the earlier version, \
+         and upgrade it",
+        if *theirs > FORMAT { "a newer" } else { "an earlier" }
     )]
-    Version { oldest: u16, newest: u16 },
-    #[error("the peer runs version 0.6 or older: stop it, and upgrade one version at a time")]
-    TooOld,
+    Format { theirs: u8 },
     /// The peer has this node's id, for example because it runs from a copied data folder.
     #[error("the peer has the id of this node ({}): was a data folder copied?", node.0)]
     SameNode { node: NodeId },
@@ -107,20 +97,12 @@ pub enum HandshakeError {
 }
 
 impl HandshakeError {
-    /// The reason that the refused peer gets.
-    pub(super) const fn for_peer(&self) -> &'static str {
-        match self {
-            Self::TooOld => earlier::ADVICE,
-            _ => self.label(),
-        }
-    }
-
-    /// Name in metrics.
+    /// Name in metrics, and the reason that a refused peer gets.
     pub const fn label(&self) -> &'static str {
         match self {
             Self::NotANode => "not_a_node",
             Self::OtherCluster { .. } => "cluster",
-            Self::Version { .. } | Self::TooOld => "version",
+            Self::Format { .. } => "version",
             Self::SameNode { .. } => "same_node",
             Self::OtherNode { .. } | Self::WrongTarget { .. } => "other_node",
             Self::UnknownAddress => "nowhere",
@@ -139,8 +121,7 @@ impl HandshakeError {
         match self {
             Self::NotANode
             | Self::OtherCluster { .. }
-            | Self::Version { .. }
-            | Self::TooOld
+            | Self::Format { .. }
             | Self::SameNode { .. }
             | Self::Certificate(_)
             | Self::Refused(_)
@@ -159,12 +140,10 @@ impl HandshakeError {
 impl Hello {
     pub(super) fn of(identity: &Identity) -> Self {
         Self {
-            oldest: OLDEST,
-            newest: NEWEST,
+            format: FORMAT,
             cluster: identity.cluster.to_string(),
             node: identity.node.0,
             incarnation: identity.incarnation.0,
-            features: 0,
             software: identity.software.clone(),
         }
     }
@@ -176,12 +155,9 @@ impl Hello {
                 ours: me.cluster.to_string(),
             });
         }
-        if self.oldest > NEWEST || self.newest < OLDEST {
-            let (oldest, newest) = (self.oldest, self.newest);
-            return Err(HandshakeError::Version { oldest, newest });
-        }
-        if earlier::is_too_old(&self.software) {
-            return Err(HandshakeError::TooOld);
+        if self.format != FORMAT {
+            let theirs = self.format;
+            return Err(HandshakeError::Format { theirs });
         }
         if self.node == me.node.0 {
             return Err(HandshakeError::SameNode { node: me.node });
@@ -297,18 +273,42 @@ mod tests {
     }
 
     #[test]
-    fn nodes_need_a_common_protocol_version() {
-        let speaks = |oldest, newest| Hello {
-            oldest,
-            newest,
+    fn only_the_format_decides_whether_versions_fit() {
+        let of = |format, software: &str| Hello {
+            format,
+            software: software.to_owned(),
             ..peer()
         };
 
-        assert_eq!(speaks(0, 1).check(&me()), Ok(()));
-        assert_eq!(speaks(1, 9).check(&me()), Ok(()));
-        let (oldest, newest) = (2, 9);
-        let newer = Err(HandshakeError::Version { oldest, newest });
-        assert_eq!(speaks(2, 9).check(&me()), newer);
+        assert_eq!(of(FORMAT, "7.3.1").check(&me()), Ok(()));
+        for theirs in [FORMAT - 1, FORMAT + 1] {
+            let refused = Err(HandshakeError::Format { theirs });
+            assert_eq!(of(theirs, &me().software).check(&me()), refused);
+        }
+    }
+
+    #[tokio::test]
+    async fn hello_without_a_format_is_refused_as_earlier() {
+        #[derive(Serialize)]
+        struct WithoutFormat {
+            newest: u16,
+            cluster: &'static str,
+            node: u64,
+            incarnation: u64,
+        }
+        let (mut here, mut there) = tokio::io::duplex(LIMIT);
+        let earlier = WithoutFormat {
+            newest: 1,
+            cluster: "souq",
+            node: 2,
+            incarnation: 1,
+        };
+
+        write_hello(&mut here, &earlier).await.unwrap();
+
+        let hello = read_hello::<Hello>(&mut there).await.unwrap();
+        let refused = hello.check(&me()).unwrap_err().to_string();
+        assert!(refused.starts_with("the peer has an earlier format"));
     }
 
     #[test]

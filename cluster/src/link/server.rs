@@ -168,10 +168,7 @@ impl Server {
             .and_then(|()| proves(&stream, node));
         let server_hello = ServerHello {
             hello: Hello::of(&self.shared.me),
-            refused: checked
-                .as_ref()
-                .err()
-                .map(|error| error.for_peer().to_owned()),
+            refused: checked.as_ref().err().map(|error| error.label().to_owned()),
         };
         let written = write_hello(&mut stream, &server_hello).await;
         if let Err(refusal) = checked {

@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use zajil_model::cluster::lease::{Incarnation, NodeId};
 
-use super::{Membership, MembershipView, Peer, PeerUpdate, Protocols};
+use super::{Membership, MembershipView, Peer, PeerUpdate};
 
 mod rounds;
 
@@ -40,10 +40,6 @@ pub fn peer(node: u64, incarnation: u64) -> Peer {
         lease_sequence: 0,
         draining: false,
         shards_version: 0,
-        protocols: Protocols {
-            oldest: 1,
-            newest: 1,
-        },
         version: env!("CARGO_PKG_VERSION").to_owned(),
     }
 }

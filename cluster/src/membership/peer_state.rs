@@ -1,15 +1,16 @@
 //! Encodes what a node publishes about itself as key-value pairs of gossip.
 //!
 //! The sender may run another version, whose values this node could misread. So decoding is strict:
-//! a peer with a missing or invalid value does not count as alive.
+//! a peer with a missing or invalid value, or with another format number, does not count as alive.
 
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
 use zajil_model::cluster::lease::{Incarnation, NodeId};
+use zajil_model::format;
 
-use super::{Peer, Protocols};
+use super::Peer;
 
 /// Maximum length of a software version. All our version numbers are shorter.
 const MAX_VERSION_LENGTH: usize = 32;
@@ -19,7 +20,7 @@ const API: &str = "api";
 const LEASE: &str = "lease";
 const DRAINING: &str = "draining";
 const SHARDS: &str = "shards";
-const PROTOCOLS: &str = "protocols";
+const FORMAT: &str = "format";
 const VERSION: &str = "version";
 
 /// Why a node does not count as alive although its gossip arrives.
@@ -34,14 +35,13 @@ pub enum PeerParseError {
 
 /// Encodes a node as keys and values.
 pub fn encode_peer(peer: &Peer) -> Vec<(String, String)> {
-    let Protocols { oldest, newest } = peer.protocols;
     let texts = [
         (LINK, Some(peer.link.to_string())),
         (API, peer.api.map(|address| address.to_string())),
         (LEASE, Some(peer.lease_sequence.to_string())),
         (DRAINING, Some(u8::from(peer.draining).to_string())),
         (SHARDS, Some(peer.shards_version.to_string())),
-        (PROTOCOLS, Some(format!("{oldest}-{newest}"))),
+        (FORMAT, Some(format::FORMAT.to_string())),
         (VERSION, Some(peer.version.clone())),
     ];
     let pairs = texts
@@ -65,9 +65,6 @@ pub fn decode_peer<'a>(
     text: impl Fn(&str) -> Option<&'a str>,
 ) -> Result<Peer, PeerParseError> {
     let value = |key| text(key).ok_or(PeerParseError::Silent(key));
-    let (oldest, newest) = value(PROTOCOLS)?
-        .split_once('-')
-        .ok_or(PeerParseError::Unreadable(PROTOCOLS))?;
     let peer = Peer {
         node: NodeId(exact("name", name)?),
         incarnation,
@@ -78,12 +75,11 @@ pub fn decode_peer<'a>(
         lease_sequence: exact(LEASE, value(LEASE)?)?,
         draining: flag(DRAINING, value(DRAINING)?)?,
         shards_version: exact(SHARDS, value(SHARDS)?)?,
-        protocols: Protocols {
-            oldest: exact(PROTOCOLS, oldest)?,
-            newest: exact(PROTOCOLS, newest)?,
-        },
         version: value(VERSION)?.to_owned(),
     };
+    if exact::<u8>(FORMAT, value(FORMAT)?)? != format::FORMAT {
+        return Err(PeerParseError::Unreadable(FORMAT));
+    }
     checked(peer)
 }
 
@@ -92,9 +88,6 @@ fn checked(peer: Peer) -> Result<Peer, PeerParseError> {
     let length = 1..=MAX_VERSION_LENGTH;
     if !printable || !length.contains(&peer.version.len()) {
         return Err(PeerParseError::Unreadable(VERSION));
-    }
-    if peer.protocols.oldest > peer.protocols.newest {
-        return Err(PeerParseError::Unreadable(PROTOCOLS));
     }
     Ok(peer)
 }
@@ -158,7 +151,7 @@ mod tests {
 
     #[test]
     fn incomplete_peer_is_rejected() {
-        for key in [LINK, LEASE, DRAINING, SHARDS, PROTOCOLS, VERSION] {
+        for key in [LINK, LEASE, DRAINING, SHARDS, FORMAT, VERSION] {
             let mut texts = texts();
             texts.remove(key);
 
@@ -183,7 +176,7 @@ mod tests {
             (LEASE, &["", "-1", "+1", "01", "1 ", "18446744073709551616"]),
             (DRAINING, &["", "2", "true", "01"]),
             (SHARDS, &["", "x", "1.0"]),
-            (PROTOCOLS, &["", "1", "2-1", "1-", "-1", "1-65536", "1-2-3"]),
+            (FORMAT, &["", "1", "1-1", "255", "256"]),
             (
                 VERSION,
                 &[

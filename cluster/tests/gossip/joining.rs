@@ -190,7 +190,7 @@ async fn peer_with_invalid_values_is_counted_but_not_live() {
         extra_liveness_predicate: None,
         protocol_version: ProtocolVersion::V1,
     };
-    let values = [("link", "nowhere"), ("protocols", "1-1")];
+    let values = [("link", "nowhere")];
     let values = values.map(|(key, text)| (key.to_owned(), text.to_owned()));
 
     let invalid = spawn_chitchat(invalid, values.into(), &UdpTransport)

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::membership::gossip::{Gossip, GossipError, GossipPorts};
 use zajil_cluster::membership::keys::KeyRing;
-use zajil_cluster::membership::{Membership, Peer, Protocols};
+use zajil_cluster::membership::{Membership, Peer};
 use zajil_model::cluster::lease::{Incarnation, NodeId};
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_tasks::Tasks;
@@ -75,10 +75,6 @@ impl Start {
             lease_sequence: 0,
             draining: false,
             shards_version: 0,
-            protocols: Protocols {
-                oldest: 1,
-                newest: 2,
-            },
             version: "0.1.0".to_owned(),
         }
     }

@@ -1,4 +1,5 @@
-//! `zajil check`: prints all settings with their sources, and reports errors.
+//! `zajil check`: prints all settings with their sources, and reports errors. For a cluster, it
+//! also says whether this version needs all nodes stopped. It writes nothing.
 
 use std::process::ExitCode;
 
@@ -12,6 +13,9 @@ use zajil_node_host::settings::schema;
 
 use crate::config::{Config, files};
 use crate::left_out;
+
+#[cfg(feature = "cluster")]
+mod keyspace;
 
 /// Check the settings.
 #[derive(Args, Debug)]
@@ -44,19 +48,40 @@ pub fn run(settings: &Settings, args: &CheckArgs) -> Result<ExitCode> {
     for warning in warnings {
         output::warning(&warning);
     }
+    let needs_stop = checked.as_ref().ok().and_then(needs_stop);
     if args.json {
         let errors = exit::settings_errors(layers.errors());
-        let report = json!({ "settings": layers.to_json(), "errors": errors });
+        let report =
+            json!({ "settings": layers.to_json(), "errors": errors, "needs_stop": needs_stop });
         output::print_json(&report)?;
         left_out::check_settings(&checked?)?;
         return Ok(ExitCode::SUCCESS);
     }
     output::print(&layers.to_toml())?;
     match checked {
-        Ok(config) => left_out::check_settings(&config).map(|()| ExitCode::SUCCESS),
+        Ok(config) => {
+            left_out::check_settings(&config)?;
+            if config.shared.is_some() && needs_stop == Some(false) {
+                output::print(
+                    "\n# No stop is needed: this version can be started node by node.\n",
+                )?;
+            }
+            Ok(ExitCode::SUCCESS)
+        }
         Err(errors) => {
             eprintln!("\nzajil: {errors}");
             Ok(Failure::Usage.into())
         }
+    }
+}
+
+/// Whether this version needs all nodes of a cluster stopped; `None` if that is unknown.
+fn needs_stop(config: &Config) -> Option<bool> {
+    match &config.shared {
+        None => Some(false),
+        #[cfg(not(feature = "cluster"))]
+        Some(_) => None,
+        #[cfg(feature = "cluster")]
+        Some(shared) => keyspace::needs_stop(config, shared),
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use zajil_actors::account_deletion::unfinished_deletions;
 use zajil_actors::runtime::shard_router::StoredOwnership;
@@ -127,12 +127,16 @@ pub(super) async fn check_nodes_stopped(rows: &StoredOwnership) -> Result<Vec<(M
         );
     }
     match rows.find_live(&leases).await? {
-        Some(Member { node, link, .. }) => bail!(
-            "node {} (link {link}) is running: first stop all nodes with `zajil cluster drain`",
-            node.0
-        ),
+        Some(member) => Err(still_running(&member)),
         None => Ok(leases),
     }
+}
+
+fn still_running(Member { node, link, .. }: &Member) -> anyhow::Error {
+    anyhow!(
+        "node {} (link {link}) is running: first stop all nodes with `zajil cluster drain`",
+        node.0
+    )
 }
 
 fn write(

@@ -112,6 +112,7 @@ fn write<S: Store + 'static>(
     };
     let mut progress = Progress::new(None, "imported");
     let counts = build_runtime()?.block_on(async {
+        store.raise_format().await.map_err(ImportError::Store)?;
         let counts = transfer::import(import, &mut report_progress(&mut progress)).await?;
         left_out::check_data(&*store).await?;
         store.close().await.map_err(ImportError::Store)?;

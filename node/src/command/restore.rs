@@ -120,8 +120,9 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
         Some(_) => Err(crate::left_out::LeftOut::Cluster.into()),
         #[cfg(feature = "cluster")]
         Some(shared) => {
-            let store = super::export::database::open(&config, shared, &clock)?;
-            let recovery = database::recover(&store, &clock);
+            let mut fence = zajil_actors::fence::Fence::new(Arc::clone(&clock));
+            let store = super::export::database::open(&config, shared, &clock, &mut fence)?;
+            let recovery = database::recover(&store, &clock, fence);
             run_client(mark(store.clone(), &clock, Box::pin(recovery)))
         }
         None => {

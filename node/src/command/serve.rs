@@ -12,7 +12,7 @@ use zajil_node_cli::output;
 use zajil_node_cli::settings::{Settings, environment};
 use zajil_node_host::clock::SystemClock;
 use zajil_node_host::settings::ValueSource;
-use zajil_node_host::signals::{Hangups, Signals};
+use zajil_node_host::signals::{EXIT_AT_ONCE, Hangups, Signals};
 use zajil_transport::polling::PollingThreads;
 
 use crate::config::{Config, LogFormat, files};
@@ -139,9 +139,10 @@ fn description(data_dir: &Path) -> String {
 async fn serve(config: Config, process: ProcessHooks) -> Result<ExitCode> {
     let mut signals = Signals::take()?;
     let (data_dir, format) = (config.data_dir.clone(), config.log.format);
-    let mut node = signals
-        .or_second_signal(Box::pin(start_node(config, process)))
-        .await?;
+    let Some(mut node) = start_node(config, process, &mut signals).await? else {
+        tracing::info!("stopped before the node has served; the next start continues from here");
+        return Ok(ExitCode::SUCCESS);
+    };
     if let Some(report) = node.take_first_run_report() {
         announce(
             format,
@@ -163,14 +164,27 @@ async fn serve(config: Config, process: ProcessHooks) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Returns `None` if a signal has ended the wait for other nodes or the conversion of data. At any
+/// other point of the start, a signal ends the process immediately.
+///
 /// A single node may take as long as the recovery of its store needs. A node of a cluster could wait
-/// for its database for ever, so systemd's start timeout applies to it.
-async fn start_node(config: Config, process: ProcessHooks) -> Result<Node> {
-    let is_single = config.shared.is_none();
-    let starting = Box::pin(Node::start_in(config, process));
+/// for its database for ever, so systemd's start timeout applies to it, except during an upgrade.
+async fn start_node(
+    config: Config,
+    process: ProcessHooks,
+    signals: &mut Signals,
+) -> Result<Option<Node>> {
+    let (is_single, status) = (config.shared.is_none(), process.start_status.clone());
+    let mut starting = Box::pin(Node::start_in(config, process));
     tokio::select! {
         biased;
-        never = systemd::extend_start_timeout(), if is_single => match never {},
-        node = starting => node,
+        never = systemd::follow_start(&status, is_single) => match never {},
+        node = &mut starting => return node.map(Some),
+        () = signals.next() => {}
     }
+    if status.borrow().is_none() {
+        tracing::warn!("signal during the start: exiting immediately");
+        std::process::exit(EXIT_AT_ONCE)
+    }
+    Ok(None)
 }

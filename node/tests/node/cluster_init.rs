@@ -2,6 +2,14 @@
 
 use super::process::{run, stderr, stdout};
 
+/// Returns the address of a server that closes every connection.
+fn no_database() -> std::net::SocketAddr {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let address = listener.local_addr().expect("it is bound");
+    std::thread::spawn(move || listener.incoming().for_each(drop));
+    address
+}
+
 #[test]
 fn cluster_is_created_once_and_can_grow() {
     let folder = tempfile::tempdir().unwrap();
@@ -75,8 +83,8 @@ fn created_configuration_lacks_only_the_database() {
     std::fs::copy(made, folder.path().join("zajil.toml")).unwrap();
 
     let lacking = run(folder.path(), &["check"]);
-    let database = "storage.contact_points=127.0.0.1:9042";
-    let complete = run(folder.path(), &["check", "--set", database]);
+    let database = format!("storage.contact_points={}", no_database());
+    let complete = run(folder.path(), &["check", "--set", &database]);
 
     assert_eq!(lacking.status.code(), Some(2));
     let faults = stderr(&lacking);
@@ -85,6 +93,12 @@ fn created_configuration_lacks_only_the_database() {
         "{faults}"
     );
     assert!(complete.status.success(), "{}", stderr(&complete));
+    let warning = stderr(&complete);
+    assert!(
+        warning.contains("cannot tell whether this version needs all nodes stopped"),
+        "{warning}"
+    );
+    assert!(!folder.path().join("zajil-data").exists());
     let shown = stdout(&complete);
     assert!(
         shown.contains("keys/node-2\"") && shown.contains("node = \"2\""),
@@ -118,9 +132,10 @@ fn check_reads_the_files_of_a_cluster() {
     let made = run(folder.path(), &Vec::from_iter(init.split(' ')));
     assert!(made.status.success(), "{}", stderr(&made));
     let settings = r#"
-        storage = { kind = "cql", contact_points = "127.0.0.1:9042" }
+        storage = { kind = "cql", contact_points = "DATABASE" }
         cluster = { id = "demo", node = 1, keys = "keys/node-1" }
     "#;
+    let settings = settings.replace("DATABASE", &no_database().to_string());
     std::fs::write(folder.path().join("zajil.toml"), settings).unwrap();
 
     for (pair, code, said) in [

@@ -29,6 +29,7 @@ mod commit_stage;
 pub mod disk_space;
 mod fjall_kv;
 mod fjall_recovery;
+mod format;
 mod last_backup;
 pub mod log;
 mod open;

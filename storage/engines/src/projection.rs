@@ -9,7 +9,7 @@
 //! summary of the queue, and counts of its messages for each day.
 
 use std::borrow::Cow;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU8, AtomicU64};
 
 use parking_lot::{Mutex, RwLock};
 use zajil_model::id::InstanceId;
@@ -30,6 +30,7 @@ pub(crate) mod feed;
 mod feed_query;
 mod fetch;
 mod flush;
+mod format;
 mod id_index;
 mod import;
 mod indexed_map;
@@ -123,6 +124,8 @@ pub(crate) struct Projection<K, C> {
     listed_chunks: list::ListedChunks,
     /// Log position from which a restart would replay.
     flushed: AtomicU64,
+    /// The format number that a flush stores.
+    format: AtomicU8,
 }
 
 /// A log record with its position.
@@ -150,6 +153,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             search_roots: search::Roots::default(),
             listed_chunks: list::ListedChunks::default(),
             flushed,
+            format: AtomicU8::new(zajil_model::format::FORMAT),
         })
     }
 

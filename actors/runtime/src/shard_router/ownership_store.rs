@@ -21,7 +21,8 @@ pub const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
     "member",
     Kept::Forever("a cluster has few rows, which are replaced"),
     Personal::No,
-);
+)
+.prefixed("nodes");
 pub const CLUSTER: TypedTable<(), (), String> = TypedTable::new(
     Table::Members,
     "name of the cluster",
@@ -48,7 +49,8 @@ pub const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
     "lease",
     Kept::Forever("a cluster has few rows, which are replaced"),
     Personal::No,
-);
+)
+.named("lease");
 
 /// Owners of groups. Each has its own partition, so the writes of a takeover do not obstruct each
 /// other.
@@ -61,7 +63,7 @@ pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
 .named("group");
 
 /// Maximum number of members that are read: more than a cluster has.
-const MAX_MEMBERS: usize = 1_000;
+pub const MAX_MEMBERS: usize = 1_000;
 
 #[derive(Debug)]
 pub struct StoredOwnership {
@@ -315,60 +317,19 @@ impl OwnershipStore for StoredOwnership {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::cluster::placement::reach::{Reach, Role};
     use zajil_model::id::Shard;
 
     use super::*;
     use crate::rows::testing::{ONE, assert_key};
 
     #[test]
-    fn member_rows_of_earlier_versions_are_read() {
-        #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
-        struct EarlierMember {
-            node: NodeId,
-            link: std::net::SocketAddr,
-            api: Option<std::net::SocketAddr>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            reach: Option<Reach>,
-        }
-        let (node, link, api) = (NodeId(1), ([10, 0, 0, 1], 7_947).into(), None);
-        let earlier = |reach| EarlierMember {
-            node,
-            link,
-            api,
-            reach,
-        };
-        let member = |reach, format| Member {
-            node,
-            link,
-            api,
-            reach,
-            format,
-        };
-        let reach = Reach {
-            role: Role::Aside,
-            unreached: [NodeId(2)].into(),
-            unreached_by: [NodeId(3)].into(),
-        };
-        let (of_0_6, of_0_7) = (earlier(None), earlier(Some(reach.clone())));
-        let read = |row| MEMBERS.decode(&rmp_serde::to_vec_named(row).unwrap());
-
-        let new = MEMBERS.row((), node).put(&member(reach.clone(), 8)).value;
-
-        let read_by_0_7: EarlierMember = zajil_msgpack::from_slice(&new.unwrap()).unwrap();
-        assert_eq!(read_by_0_7, of_0_7);
-        assert_eq!(read(&of_0_7).unwrap(), member(reach, 0));
-        assert_eq!(read(&of_0_6).unwrap(), member(Reach::default(), 0));
-    }
-
-    #[test]
     fn stored_keys_stay_the_same() {
-        assert_key(&MEMBERS.row((), NodeId(1)).key, Table::Members, &[], &[ONE]);
+        assert_key(&MEMBERS.row((), NodeId(1)).key, Table::Members, &[b"nodes"], &[ONE]);
         assert_key(&CLOCK.row((), ()).key, Table::Members, &[b"clock"], &[]);
         assert_key(&CLUSTER.row((), ()).key, Table::Members, &[b"cluster"], &[]);
         let authority = AUTHORITY.row((), ()).key;
         assert_key(&authority, Table::Members, &[b"authority"], &[]);
-        assert_key(&LEASES.row(NodeId(1), ()).key, Table::Leases, &[ONE], &[]);
+        assert_key(&LEASES.row(NodeId(1), ()).key, Table::Leases, &[ONE], &[b"lease"]);
         let shard = Shard::new(258).unwrap();
         let group = owner_row(ShardGroup::of(shard)).key;
         assert_key(&group, Table::ShardOwners, &[&[0, 16]], &[b"group"]);

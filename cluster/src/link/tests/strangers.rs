@@ -5,6 +5,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, RngExt, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use zajil_model::format::FORMAT;
 
 use super::super::frame::Frame;
 use super::super::handshake::{ClientHello, Hello, ServerHello, read_hello, write_hello};
@@ -93,11 +94,10 @@ async fn outdated_address_does_not_connect_to_the_wrong_node() {
 }
 
 #[tokio::test]
-async fn node_with_only_newer_protocols_learns_the_reason() {
+async fn node_with_a_newer_format_learns_the_reason() {
     let (_, there) = two_nodes().await;
     let newer = Hello {
-        oldest: 7,
-        newest: 9,
+        format: FORMAT + 1,
         ..Hello::of(&identity(NodeId(5)))
     };
 
@@ -107,50 +107,12 @@ async fn node_with_only_newer_protocols_learns_the_reason() {
     closed(stream).await;
     there.refused("version").await;
     let seen = &there.link.status().refused[0];
-    assert_eq!(
-        seen.detail,
-        "the peer supports protocol versions 7 to 9, this node 1 to 1"
-    );
+    assert!(seen.detail.starts_with("the peer has a newer format"));
     assert!(seen.lasts);
 }
 
 #[tokio::test]
-async fn nodes_before_version_0_7_are_told_how_to_upgrade() {
-    let (_, there) = two_nodes().await;
-    let of_version = |software: &str| Hello {
-        software: software.to_owned(),
-        ..Hello::of(&identity(NodeId(5)))
-    };
-
-    let (_, to_previous) = connect(&there, of_version("0.7.0")).await;
-    assert_eq!(to_previous.refused, None);
-
-    for version in ["0.1.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"] {
-        let (stream, to_old) = connect(&there, of_version(version)).await;
-        let logged = crate::link::handshake::sanitized(&to_old.refused.unwrap());
-        assert!(logged.ends_with("one version at a time"), "{logged}");
-        closed(stream).await;
-    }
-    there.refused("version").await;
-}
-
-#[tokio::test]
-async fn caller_reports_a_server_of_version_0_6() {
-    let (here, there) = two_nodes().await;
-    let old = Identity {
-        software: "0.6.0".to_owned(),
-        ..identity(THERE)
-    };
-    let _old = start(settings(old, &there.book), &there.book).await;
-
-    let refused = here.asks(ask(ECHO, "")).await;
-
-    let (node, error) = (THERE, HandshakeError::TooOld);
-    assert_eq!(refused, Err(LinkError::HandshakeFailed { node, error }));
-}
-
-#[tokio::test]
-async fn caller_reports_a_server_with_only_newer_protocols() {
+async fn caller_reports_a_server_with_a_newer_format() {
     let (here, _) = two_nodes().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     here.book.write(THERE, listener.local_addr().unwrap());
@@ -158,8 +120,7 @@ async fn caller_reports_a_server_with_only_newer_protocols() {
         let (mut stream, _) = listener.accept().await.unwrap();
         let _: ClientHello = read_hello(&mut stream).await.unwrap();
         let hello = Hello {
-            oldest: 3,
-            newest: 3,
+            format: FORMAT + 1,
             ..Hello::of(&identity(THERE))
         };
         let refused = Some("version".to_owned());
@@ -170,8 +131,7 @@ async fn caller_reports_a_server_with_only_newer_protocols() {
 
     let (refused, ()) = tokio::join!(here.asks(ask(ECHO, "")), newer);
 
-    let (oldest, newest) = (3, 3);
-    let error = HandshakeError::Version { oldest, newest };
+    let error = HandshakeError::Format { theirs: FORMAT + 1 };
     let node = THERE;
     assert_eq!(refused, Err(LinkError::HandshakeFailed { node, error }));
 }

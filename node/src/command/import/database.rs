@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
+use zajil_actors::fence::EarlierNodes;
 use zajil_actors::runtime::shard_router::free_shards;
 use zajil_model::time::Clock;
-use zajil_storage_engines::CqlStore;
-use zajil_storage_engines::cql::KeyspaceContents;
+use zajil_storage_engines::cql::{KeyspaceContents, KeyspaceProbe};
 use zajil_storage_engines::transfer::{FeedLayout, ImportError, TransferCounts, VerifiedExport};
+use zajil_storage_engines::{CqlConfig, CqlStore};
 
 use super::{ImportArgs, write};
 use crate::assembly;
@@ -22,9 +23,13 @@ pub(super) fn import(
     checked: &VerifiedExport,
 ) -> Result<(TransferCounts, String)> {
     let name = format!("keyspace {}", shared.keyspace);
-    let store = CqlStore::open(assembly::database(config, shared, clock));
+    let (database, runtime) = (assembly::database(config, shared, clock), build_runtime()?);
+    if runtime.block_on(has_earlier_nodes(&database))? {
+        return Err(ImportError::NotEmpty(name).into());
+    }
+    let store = CqlStore::open(database);
     let store = Arc::new(store.context("cannot open the store")?);
-    match build_runtime()?.block_on(store.contents())? {
+    match runtime.block_on(store.contents())? {
         KeyspaceContents::Empty => {}
         KeyspaceContents::PartialImport => return Err(ImportError::Unfinished(name).into()),
         KeyspaceContents::Data => return Err(ImportError::NotEmpty(name).into()),
@@ -32,4 +37,14 @@ pub(super) fn import(
     let to = (store, name.clone(), FeedLayout::PerShard, free_shards());
     let counts = write(args, checked, to, clock.as_ref())?;
     Ok((counts, name))
+}
+
+/// Opening the store would change the keyspace of such nodes, which may be running.
+async fn has_earlier_nodes(database: &CqlConfig) -> Result<bool> {
+    let probe = KeyspaceProbe::connect(database).await;
+    let Some(probe) = probe.context("cannot open the store")? else {
+        return Ok(false);
+    };
+    let nodes = EarlierNodes::read(&probe).await?;
+    Ok(nodes.is_some_and(|nodes| nodes.members().next().is_some()))
 }

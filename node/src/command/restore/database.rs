@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
+use zajil_actors::fence::Fence;
 use zajil_actors::instance::restore_hold::WRITTEN_OFF;
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::{CasResult, OwnershipStore};
@@ -20,7 +21,13 @@ const GROUPS_AT_ONCE: usize = 8;
 const INCOMPLETE: &str =
     "sending is on hold, but the data is not ready: repeat the command before you start a node";
 
-pub(super) async fn recover(store: &Arc<CqlStore>, clock: &Arc<dyn Clock>) -> Result<()> {
+pub(super) async fn recover(
+    store: &Arc<CqlStore>,
+    clock: &Arc<dyn Clock>,
+    mut fence: Fence,
+) -> Result<()> {
+    // The recovery writes the current format.
+    fence.close(&**store, &|_| {}).await.context(INCOMPLETE)?;
     let owners = StoredOwnership::new(store.clone(), Arc::clone(clock));
     let (missing, damaged) = recover_all(store, &owners).await.context(INCOMPLETE)?;
     for warning in missing.warnings() {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_model::format::FORMAT;
 use zajil_model::time::Clock;
 use zajil_storage::StoreError;
 
@@ -153,8 +154,11 @@ pub enum CqlOpenError {
         own: String,
         statement: String,
     },
-    #[error("the schema has version {actual}, but this build supports {max}: use a newer build")]
-    NewerSchema { actual: u32, max: u32 },
+    #[error(
+        "the keyspace has format {0}, but this version reads only formats up to {FORMAT}: run the \
+         version that has upgraded it, or a newer one"
+    )]
+    NewerFormat(u32),
     /// The tables have this schema version, but they were created with different statements than
     /// those in this build.
     #[error("schema version {0} was created by a different build: the checksums differ")]

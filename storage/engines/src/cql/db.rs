@@ -336,7 +336,7 @@ pub(super) fn applied(result: QueryResult) -> Result<bool> {
 }
 
 /// Connects through the first contact point that responds.
-async fn session(config: &CqlConfig) -> Result<Session, CqlOpenError> {
+pub(super) async fn session(config: &CqlConfig) -> Result<Session, CqlOpenError> {
     if config.contact_points.is_empty() {
         return Err(CqlOpenError::NoContactPoint);
     }
@@ -386,7 +386,7 @@ fn warn_of_unused_servers(session: &Session, datacenter: &str) {
     }
 }
 
-fn datacenter(session: &Session, config: &CqlConfig) -> Result<String, CqlOpenError> {
+pub(super) fn datacenter(session: &Session, config: &CqlConfig) -> Result<String, CqlOpenError> {
     let state = session.get_cluster_state();
     let mut available: Vec<String> = state
         .get_nodes_info()

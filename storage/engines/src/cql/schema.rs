@@ -1,13 +1,18 @@
-//! Schema migrations of the CQL store: numbered files that are compiled in and executed once.
+//! Creates the tables of the CQL store, and keeps its format number.
 //!
-//! A node claims a version by a conditional write, executes its statements and marks it as done.
-//! Other nodes wait until it is done. If the node dies, another one executes the version again.
+//! The table `schema_version` has a row for the tables. A node claims it by a conditional write,
+//! executes the statements and marks it as done. Other nodes wait until it is done. If the node
+//! dies, another one executes the statements again.
+//!
+//! The highest version in that table is the [format number](zajil_model::format) of the keyspace.
+//! Every version of the program refuses to start if it is higher than its own.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use scylla::client::session::Session;
 use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
+use zajil_model::format::{self, FORMAT};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{Result, StoreError};
 
@@ -15,13 +20,11 @@ use super::config::{CqlConfig, CqlOpenError, IfMissing};
 use super::db::{CqlDatabase, applied};
 use super::table_options::{self, server_settings};
 
-/// All versions in order, starting with 1. Every statement can be repeated. Versions only add to
-/// the schema, so that old and new builds can run together during an upgrade.
-const VERSIONS: [&str; 1] = [include_str!("../migrations/001-tables.cql")];
+/// Every statement can be repeated. Their checksum is stored, so they never change.
+const TABLES: &str = include_str!("../migrations/001-tables.cql");
 
-/// The version after [`VERSIONS`]. It changes no table, but says that shards are stored in groups,
-/// so that no earlier build starts. It is stored with the first group, and not when a node starts.
-const GROUPS_VERSION: u32 = 2;
+/// The row of `schema_version` for [`TABLES`].
+const TABLES_VERSION: u32 = 1;
 
 /// Age at which an unfinished version counts as abandoned by a dead node. Creating a table takes a
 /// second or two.
@@ -93,6 +96,35 @@ pub(super) async fn prepare(
         )
         .await?;
     }
+    let stored = select(session, config, datacenter).await?;
+    if !stored.are_by_datacenter {
+        tracing::warn!(
+            keyspace,
+            "the keyspace uses SimpleStrategy: alter it to NetworkTopologyStrategy before the database gets \
+             a second datacenter"
+        );
+    }
+    run(
+        session,
+        "CREATE TABLE IF NOT EXISTS schema_version \
+         (version int PRIMARY KEY, sum bigint, done boolean, at bigint)",
+    )
+    .await?;
+    check_format(session).await?;
+    apply_version(session, config.clock.as_ref(), TABLES_VERSION, TABLES).await?;
+    add_lock_column(session, keyspace).await?;
+    table_options::replace_defaults(session, keyspace).await;
+    Box::pin(server_settings::warn(session, config, datacenter)).await;
+    Ok(stored)
+}
+
+/// Checks the copies of a keyspace that exists, and selects it. Changes nothing.
+pub(super) async fn select(
+    session: &Session,
+    config: &CqlConfig,
+    datacenter: &str,
+) -> Result<Copies, CqlOpenError> {
+    let (keyspace, copies) = (&config.keyspace, config.replication);
     let stored = stored_copies(session, keyspace, datacenter).await?;
     let stored = stored.ok_or_else(|| CqlOpenError::NoKeyspace(keyspace.clone()))?;
     if stored.count < copies {
@@ -105,32 +137,27 @@ pub(super) async fn prepare(
     }
     if stored.are_by_datacenter {
         check_servers(session, datacenter, stored.count)?;
-    } else {
-        tracing::warn!(
-            keyspace,
-            "the keyspace uses SimpleStrategy: alter it to NetworkTopologyStrategy before the database gets \
-             a second datacenter"
-        );
     }
     let mut schema_wait = SchemaWait::begun();
     while let Err(error) = session.use_keyspace(keyspace, false).await {
         schema_wait.wait(step("use the keyspace", &error)).await?;
     }
-    run(
-        session,
-        "CREATE TABLE IF NOT EXISTS schema_version \
-         (version int PRIMARY KEY, sum bigint, done boolean, at bigint)",
-    )
-    .await?;
-    migrate(session, config.clock.as_ref()).await?;
-    add_lock_column(session, keyspace).await?;
-    table_options::replace_defaults(session, keyspace).await;
-    Box::pin(server_settings::warn(session, config, datacenter)).await;
     Ok(stored)
 }
 
-/// Adds the column in which [intents](crate::intents) lock rows. It is not part of a version, because
-/// nodes of 0.7 ignore an unknown column, but would not start with an unknown version.
+/// Whether the table `rows` exists. It is created after `schema_version`.
+pub(super) async fn has_rows(session: &Session, keyspace: &str) -> Result<bool, CqlOpenError> {
+    let query = "SELECT table_name FROM system_schema.tables \
+                 WHERE keyspace_name = ? AND table_name = 'rows'";
+    let tables = session.query_unpaged(query, (keyspace,)).await;
+    let tables = tables
+        .map_err(|error| step("read the keyspace", &error))?
+        .into_rows_result()
+        .map_err(|error| step("read the keyspace", &error))?;
+    Ok(tables.rows_num() > 0)
+}
+
+/// Adds the column in which [intents](crate::intents) lock rows, which [`TABLES`] lacks.
 async fn add_lock_column(session: &Session, keyspace: &str) -> Result<(), CqlOpenError> {
     let (read, mut schema_wait) = (
         format!("SELECT lock FROM {keyspace}.rows"),
@@ -159,15 +186,15 @@ fn check_servers(session: &Session, datacenter: &str, copies: u8) -> Result<(), 
     Ok(())
 }
 
-/// Stores [`GROUPS_VERSION`].
-pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<()> {
+/// Stores the current format number.
+pub(super) async fn raise_format(db: &CqlDatabase) -> Result<()> {
     let (sum, now) = (checksum(""), db.clock.now().as_micros());
     let statement = format!(
         "INSERT INTO schema_version (version, sum, done, at) \
-         VALUES ({GROUPS_VERSION}, {sum}, true, {now})"
+         VALUES ({FORMAT}, {sum}, true, {now})"
     );
     let marked = run(&db.session, &statement).await;
-    marked.map_err(|error| StoreError::io("store the schema version", error))
+    marked.map_err(|error| StoreError::io("store the format number", error))
 }
 
 /// Waits for a keyspace or table that another node is creating. The database lists it in its
@@ -213,8 +240,8 @@ pub(super) async fn stored_copies(
     Ok(row.map(|(replication,)| Copies::read(&replication, datacenter)))
 }
 
-/// Executes the missing versions.
-async fn migrate(session: &Session, clock: &dyn Clock) -> Result<(), CqlOpenError> {
+/// Fails if the selected keyspace has a newer format.
+pub(super) async fn check_format(session: &Session) -> Result<(), CqlOpenError> {
     let mut schema_wait = SchemaWait::begun();
     let started = loop {
         match versions(session).await {
@@ -222,17 +249,10 @@ async fn migrate(session: &Session, clock: &dyn Clock) -> Result<(), CqlOpenErro
             Err(error) => schema_wait.wait(error).await?,
         }
     };
-    let newest = started.last().map_or(0, |version| version.number);
-    if newest > GROUPS_VERSION {
-        return Err(CqlOpenError::NewerSchema {
-            actual: newest,
-            max: GROUPS_VERSION,
-        });
+    match started.last().map(|version| version.number) {
+        Some(newest) if !format::is_readable(newest) => Err(CqlOpenError::NewerFormat(newest)),
+        _ => Ok(()),
     }
-    for (number, text) in (1..).zip(VERSIONS) {
-        apply_version(session, clock, number, text).await?;
-    }
-    Ok(())
 }
 
 struct SchemaVersion {
@@ -404,13 +424,30 @@ mod tests {
             let of_other = refused().await;
 
             assert!(
-                of_newer.contains("the schema has version 1000"),
+                of_newer.contains("the keyspace has format 1000"),
                 "{of_newer}"
             );
             assert!(
                 of_other.contains("created by a different build"),
                 "{of_other}"
             );
+        });
+    }
+
+    #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
+    fn only_raising_the_format_keeps_earlier_versions_from_starting() {
+        testing::TestKeyspace::with(async |keyspace| {
+            let numbers = async || {
+                let stored = versions(&keyspace.db.session).await.unwrap();
+                Vec::from_iter(stored.iter().map(|version| version.number))
+            };
+            assert_eq!(numbers().await, [TABLES_VERSION]);
+
+            raise_format(&keyspace.db).await.unwrap();
+
+            assert_eq!(numbers().await, [TABLES_VERSION, FORMAT.into()]);
+            CqlDatabase::connect(&keyspace.config).await.unwrap();
         });
     }
 

@@ -43,7 +43,7 @@ impl Clock for ManualClock {
 pub(super) struct TestKeyspace {
     pub(super) db: Arc<CqlDatabase>,
     pub(super) clock: Arc<ManualClock>,
-    config: CqlConfig,
+    pub(super) config: CqlConfig,
     handle: Handle,
 }
 

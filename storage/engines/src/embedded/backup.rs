@@ -4,7 +4,7 @@
 //! current end. A restored store replays the log records that are newer than the snapshot.
 //!
 //! ```text
-//! magic  version  (kind  length  bytes  crc)*
+//! magic  format  (kind  length  bytes  crc)*
 //! ```
 
 use std::fs::File;
@@ -12,6 +12,7 @@ use std::io::{BufWriter, ErrorKind, Write};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
+use zajil_model::format::FORMAT;
 use zajil_storage::transfer::backup_time_row_key;
 use zajil_storage::{Result, StoreError};
 
@@ -26,9 +27,6 @@ use crate::projection::key;
 use crate::staged::{StageError, StagedFile};
 
 pub(super) const MAGIC: &[u8; 8] = b"ZAJILBAK";
-
-/// Format version. A restore refuses other versions.
-pub(super) const VERSION: u32 = 1;
 
 /// Frame kind: keys and values of the projection.
 pub(super) const PAIRS: u8 = 1;
@@ -63,7 +61,7 @@ impl<'a> Frames<'a> {
         let monitor = (own == store).then_some(&*shared.space_monitor);
         let mut out = BufWriter::new(file);
         out.write_all(MAGIC).map_err(failed("write the backup"))?;
-        out.write_all(&VERSION.to_le_bytes())
+        out.write_all(&u32::from(FORMAT).to_le_bytes())
             .map_err(failed("write the backup"))?;
         Ok(Self {
             out,

@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::{BufReader, ErrorKind, Read};
 use std::path::Path;
 
+use zajil_model::format;
 use zajil_storage::Result;
 
-use super::backup::{BYTES, END, MAGIC, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION};
+use super::backup::{BYTES, END, MAGIC, PAIRS, SEGMENT, SEGMENT_SIZE};
 use super::restore::{RestoreError, failed};
 use crate::codec::varint::Reader;
 use crate::kv::{KvWrite, read_space};
@@ -45,8 +46,8 @@ impl<'a> BackupReader<'a> {
         }
         let [.., a, b, c, d] = head;
         match u32::from_le_bytes([a, b, c, d]) {
-            VERSION => Ok(reader),
-            version => Err(RestoreError::Version { version }),
+            number if format::is_readable(number) => Ok(reader),
+            number => Err(RestoreError::Format(number)),
         }
     }
 

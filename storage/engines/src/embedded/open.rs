@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use zajil_model::format::FORMAT;
 use zajil_model::id::{Epoch, Tick};
 use zajil_storage::transfer::{CEILING, EPOCH, STORE, held_row_key, meta};
 use zajil_storage::{Result, RowKey, StoreError, metrics};
@@ -35,6 +36,11 @@ pub enum OpenError {
         .0.display()
     )]
     Unfinished(PathBuf),
+    #[error(
+        "the data folder has format {0}, but this version reads only formats up to {FORMAT}: run \
+         the version that has upgraded it, or a newer one"
+    )]
+    NewerFormat(u8),
     #[error("cannot {operation} {}: {source}", path.display())]
     Io {
         operation: &'static str,
@@ -103,7 +109,9 @@ pub(super) fn open(config: &EmbeddedConfig) -> Result<OpenedStore, OpenError> {
         config.failpoints.clone(),
         Some(Arc::clone(&space_monitor)),
     )?;
+    let format = super::format::stored(&kv)?;
     let projection = Projection::open(kv, LogChunkSource::default(), config.budgets)?;
+    projection.keep_format(format);
     let log = Arc::new(replay(config, &space_monitor, &projection)?);
     space_monitor.check(projection.least_demand());
     projection.source().open(Arc::clone(&log));

@@ -6,11 +6,11 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use zajil_model::format::FORMAT;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::transfer::{backup_time_row_key, restore_marks, time_of_mark};
 use zajil_storage::{Entry, RowStore, StoreError};
 
-use super::backup::VERSION;
 use super::backup_reader::{BackupReader, Frame};
 use super::call::ReplyTo;
 use super::fjall_kv::FjallKv;
@@ -30,8 +30,11 @@ pub enum RestoreError {
     Target(#[from] StageError),
     #[error("{} is not a backup", .0.display())]
     NotABackup(PathBuf),
-    #[error("the backup has format version {version}, but this build reads {VERSION}")]
-    Version { version: u32 },
+    #[error(
+        "the backup has format {0}, but this version reads only formats up to {FORMAT}: use the \
+         version that has made it, or a newer one"
+    )]
+    Format(u32),
     /// The backup is damaged or truncated.
     #[error("the backup is damaged at frame {frame}: {detail}")]
     Damaged {
@@ -80,7 +83,7 @@ pub(super) fn failed<'a>(
 /// text.
 ///
 /// # Errors
-/// The target is not empty; the file is not a backup, has another version or is damaged; or an I/O
+/// The target is not empty; the file is not a backup, has a newer format or is damaged; or an I/O
 /// operation fails. The target is unchanged then.
 pub fn restore(
     file: &Path,
@@ -176,6 +179,7 @@ fn hold_sending(
 ) -> Result<Option<Timestamp>, RestoreError> {
     let row = Entry::Rows(restore_marks(config.clock.now()));
     let store = EmbeddedStore::open(config)?;
+    store.shared.projection.raise_format()?;
     check(&store).map_err(RestoreError::Refused)?;
     let (sender, receiver) = std::sync::mpsc::sync_channel(1);
     // The receiver exists until the result arrives, so sending cannot fail.

@@ -431,6 +431,11 @@ impl Store for EmbeddedStore {
         Ok(dropped)
     }
 
+    async fn raise_format(&self) -> Result<()> {
+        self.run_blocking(|projection| projection.raise_format())
+            .await
+    }
+
     async fn scrub(&self) -> Result<()> {
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
         let dir = self.dir.clone();

@@ -9,6 +9,7 @@
 //! steps.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use zajil_model::time::Day;
 use zajil_storage::{Result, StoreError};
@@ -44,6 +45,7 @@ struct ChangedBlock {
 /// Changes that one flush writes.
 struct FlushBatch {
     projected: ProjectionPosition,
+    format: u8,
     blocks: Vec<ChangedBlock>,
     heads: Vec<(QueueKey, QueueHead)>,
     counts_by_day: Vec<((QueueKey, Day), DayCounts)>,
@@ -56,7 +58,7 @@ struct FlushBatch {
 
 impl FlushBatch {
     /// Collects the changes and marks them as clean.
-    fn begin(state: &mut ProjectionState) -> Self {
+    fn begin(state: &mut ProjectionState, format: u8) -> Self {
         state.flushing = true;
         state.flushes += 1;
         state.dirty_bytes = 0;
@@ -103,6 +105,7 @@ impl FlushBatch {
                 position: state.position,
                 retired: state.retired,
             },
+            format,
             blocks,
             heads,
             counts_by_day,
@@ -182,7 +185,8 @@ impl FlushBatch {
         for (feed, changes) in self.feed.iter() {
             writes.extend(changes.writes(*feed, &mut newest.feeds)?);
         }
-        writes.push(main(key::PROJECTED.to_vec(), Some(self.projected.encode())));
+        let position = self.projected.encode(self.format);
+        writes.push(main(key::PROJECTED.to_vec(), Some(position)));
         Ok(writes)
     }
 }
@@ -219,7 +223,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         if state.flushing {
             return Err(StoreError::Closed);
         }
-        let mut flush = FlushBatch::begin(&mut state);
+        let mut flush = FlushBatch::begin(&mut state, self.format.load(Ordering::Acquire));
         drop((state, nothing_half_applied));
         match pause {
             Some(pause) => {
@@ -246,8 +250,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             drop(state);
             drop(flush);
         }
-        self.flushed
-            .store(position, std::sync::atomic::Ordering::Release);
+        self.flushed.store(position, Ordering::Release);
         Ok(position)
     }
 }

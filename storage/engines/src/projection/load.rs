@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use zajil_model::format;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{Cursor, FeedStream, Result, StoreError};
@@ -158,8 +159,9 @@ pub(crate) struct ProjectionPosition {
 }
 
 impl ProjectionPosition {
-    pub(crate) fn encode(self) -> Vec<u8> {
-        let mut out = vec![1];
+    /// The first byte is the format number, so that no earlier version reads the projection.
+    pub(crate) fn encode(self, format: u8) -> Vec<u8> {
+        let mut out = vec![format];
         varint::put(&mut out, self.applied);
         varint::put(&mut out, self.position);
         varint::put(&mut out, u64::from(self.retired));
@@ -167,7 +169,10 @@ impl ProjectionPosition {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
-        let mut reader = Reader::versioned("position of the projection", 1, bytes)?;
+        let mut reader = Reader::new("position of the projection", bytes);
+        if !format::is_readable(reader.byte()?.into()) {
+            return Err(reader.fault("unknown version"));
+        }
         let (applied, position) = (reader.number()?, reader.number()?);
         Ok(Self {
             applied,

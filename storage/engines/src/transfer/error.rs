@@ -3,9 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
+use zajil_model::format::FORMAT;
 use zajil_storage::StoreError;
 
-use super::frames::VERSION;
 use crate::staged::StageError;
 
 /// The export failed and created no file.
@@ -25,8 +25,11 @@ pub enum ExportError {
 pub enum ImportError {
     #[error("{} is no export", .0.display())]
     NotAnExport(PathBuf),
-    #[error("the export has version {version}; this program reads {VERSION}")]
-    Version { version: u32 },
+    #[error(
+        "the export has format {0}, but this version reads only formats up to {FORMAT}: use the \
+         version that has made it, or a newer one"
+    )]
+    Format(u32),
     /// The export is damaged or truncated.
     #[error("the export is damaged at frame {frame}: {detail}")]
     Damaged {

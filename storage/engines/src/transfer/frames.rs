@@ -1,7 +1,7 @@
 //! Frame format of an export file: each item is compressed and has a checksum.
 //!
 //! ```text
-//! magic  version  (length  crc  bytes)*
+//! magic  format  (length  crc  bytes)*
 //! ```
 //!
 //! The checksum of a frame includes its number, so that missing, repeated and moved frames are
@@ -11,13 +11,12 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::Path;
 
+use zajil_model::format::{FORMAT, is_readable};
+
 use super::error::{ExportError, ImportError};
 use super::format::ExportItem;
 
 const MAGIC: &[u8; 8] = b"ZAJILEXP";
-
-/// Format version. Imports refuse other versions.
-pub(super) const VERSION: u32 = 1;
 
 /// Maximum size of a frame, compressed or not. A larger length means damage. The largest frames
 /// contain a single large row.
@@ -40,7 +39,7 @@ impl ExportFrameWriter {
     pub(super) fn begin(file: File) -> Result<Self, ExportError> {
         let mut out = BufWriter::new(file);
         let begun = out.write_all(MAGIC);
-        let begun = begun.and_then(|()| out.write_all(&VERSION.to_le_bytes()));
+        let begun = begun.and_then(|()| out.write_all(&u32::from(FORMAT).to_le_bytes()));
         begun.map_err(ExportError::Write)?;
         Ok(Self {
             out,
@@ -83,7 +82,7 @@ pub(super) struct ExportFrameReader<'a> {
 }
 
 impl<'a> ExportFrameReader<'a> {
-    /// Opens an export. Fails if it has another version.
+    /// Opens an export. Fails if it has a newer format.
     pub(super) fn begin(path: &'a Path) -> Result<Self, ImportError> {
         let broken = |source| ImportError::Read {
             path: path.to_owned(),
@@ -100,13 +99,13 @@ impl<'a> ExportFrameReader<'a> {
         }
         let [.., a, b, c, d] = head;
         match u32::from_le_bytes([a, b, c, d]) {
-            VERSION => Ok(Self {
+            number if is_readable(number) => Ok(Self {
                 path,
                 input,
                 count: 0,
                 sum: 0,
             }),
-            version => Err(ImportError::Version { version }),
+            number => Err(ImportError::Format(number)),
         }
     }
 

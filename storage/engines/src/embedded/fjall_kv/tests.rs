@@ -7,6 +7,8 @@ use std::sync::atomic::Ordering;
 use std::thread;
 
 use super::redo_file::STEP_WRITES;
+use zajil_model::format::FORMAT;
+
 use super::*;
 use crate::embedded::disk_space::{DiskSpace, FreeSpace};
 use crate::projection::load::ProjectionPosition;
@@ -33,7 +35,7 @@ fn flush(number: u64) -> Vec<KvWrite> {
         ..ProjectionPosition::default()
     };
     let rows = (0..ROWS).map(|row| put(row.to_be_bytes().to_vec(), number.to_be_bytes().to_vec()));
-    let last = put(key::PROJECTED.to_vec(), position.encode());
+    let last = put(key::PROJECTED.to_vec(), position.encode(FORMAT));
     rows.chain([last]).collect()
 }
 

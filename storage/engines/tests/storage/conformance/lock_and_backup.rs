@@ -111,13 +111,14 @@ fn failed_restore_leaves_no_files() {
         let damaged = try_restore(&flipped);
         let short = try_restore(&good[..good.len() - 30]);
         let mut newer = good.clone();
-        newer[8] = 9;
+        assert_eq!(good[8..12], [zajil_model::format::FORMAT, 0, 0, 0]);
+        newer[8] = 99;
         let newer = try_restore(&newer);
         let foreign = try_restore(b"something else entirely");
 
         assert!(matches!(damaged, Err(RestoreError::Damaged { .. })));
         assert!(matches!(short, Err(RestoreError::Damaged { .. })));
-        assert!(matches!(newer, Err(RestoreError::Version { version: 9 })));
+        assert!(matches!(newer, Err(RestoreError::Format(99))));
         assert!(matches!(foreign, Err(RestoreError::NotABackup(_))));
         assert_eq!(fs::read_dir(target.path()).unwrap().count(), 1);
         assert!(try_restore(&good).is_ok());

@@ -72,17 +72,15 @@ fn other_versions_and_other_files_are_recognized() {
     runtime().block_on(async {
         let (_folder, file) = file();
         let mut newer = exported(&file).await;
-        newer[8] = 9;
+        assert_eq!(newer[8..12], [zajil_model::format::FORMAT, 0, 0, 0]);
+        newer[8] = 99;
         fs::write(&file, &newer).unwrap();
         let newer = checked(&file).unwrap_err();
         fs::write(&file, "something else entirely").unwrap();
         let foreign = checked(&file).unwrap_err();
         let missing = checked(&file.with_extension("no")).unwrap_err();
 
-        assert_eq!(
-            newer.to_string(),
-            "the export has version 9; this program reads 1"
-        );
+        assert!(matches!(newer, ImportError::Format(99)));
         assert!(matches!(foreign, ImportError::NotAnExport(_)));
         assert!(matches!(missing, ImportError::Read { .. }));
     });

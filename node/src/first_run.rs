@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use zajil_actors::directory::{Bootstrap, Directory};
-use zajil_node_cli::output;
 use zajil_node_host::data_dir;
 
 /// Recipient of the example message. The simulated WhatsApp accepts any number.
@@ -79,14 +78,13 @@ impl FirstRunReport {
              \x20 login     {}\n\
              \x20 password  {}\n\
              \x20 API key   {}\n\
-             \x20 {:<8}  {} (a simulated WhatsApp)\n\n\
+             \x20 number    {} (a simulated WhatsApp)\n\n\
              {console}Run commands in this folder, such as: {} message list\n\n\
              Send a first message:\n\n{}\n",
             self.bootstrap.account.name,
             self.bootstrap.user.email,
             self.bootstrap.password,
             self.key(),
-            output::shown_title("instance"),
             self.bootstrap.instance.name,
             program(),
             self.curl(),

@@ -139,8 +139,8 @@ impl NodeClient {
     }
 
     /// Like [`open_with_key`](Self::open_with_key), but prefers the operator token to an API key of
-    /// the environment or the settings. In version 0.1, `zajil instance` always used the
-    /// token, and a key may have fewer permissions.
+    /// the environment or the settings. A key may have fewer permissions, and most
+    /// subcommands of `zajil number` need the token.
     ///
     /// # Errors
     /// There is no such node, or neither a key nor an operator token.

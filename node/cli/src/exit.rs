@@ -27,8 +27,7 @@ Exit codes:
 
 /// Reason why a command failed. The number is its exit code.
 ///
-/// In version 0.1, every failure except `Usage` had code 1. Failed checks and nodes that fail
-/// still exit with code 1, because scripts and supervisors rely on it.
+/// Failed checks and nodes that fail exit with code 1, which is what supervisors expect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     Other = 1,

@@ -1,7 +1,9 @@
 //! Output of commands: tables, records and JSON. Printing fails if standard output is closed.
+//!
+//! A command prints the same result at a terminal and in a pipe, so nothing here asks which it is.
 
 use std::collections::BTreeSet;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::sync::Mutex;
 
 use anyhow::Result;
@@ -35,23 +37,6 @@ macro_rules! columns {
 
 /// Title and formatted value of a line in a record.
 pub type Field = (&'static str, String);
-
-/// Released titles, and what a terminal shows instead. A pipe gets the released ones, because
-/// scripts search for them.
-const TERMINAL_TITLES: [(&str, &str); 7] = [
-    ("instance", "number"),
-    ("instances", "numbers"),
-    ("number", "phone number"),
-    ("batch", "campaign"),
-    ("first batch", "first campaign"),
-    ("skips batch statuses", "skips campaign statuses"),
-    ("stop buttons", "opt-out buttons"),
-];
-
-/// Whether a person reads the standard output. Unit tests always get the output of a pipe.
-pub fn is_terminal() -> bool {
-    !cfg!(test) && io::stdout().is_terminal()
-}
 
 /// Prints a list as an aligned table or as JSON.
 pub fn print_table<T>(list: &Reply<Vec<T>>, columns: &[Column<T>], json: bool) -> Result<()> {
@@ -119,14 +104,11 @@ pub fn fields<T>(thing: &T, columns: &[Column<T>]) -> Vec<Field> {
 
 /// Formats a line for each field that has a value.
 pub fn aligned(fields: &[Field]) -> String {
-    let width = fields
-        .iter()
-        .map(|(title, _)| shown_title(title).len())
-        .max();
+    let width = fields.iter().map(|(title, _)| title.len()).max();
     let width = width.unwrap_or(0);
     let present = fields.iter().filter(|(_, value)| !value.is_empty());
     present
-        .map(|(title, value)| format!("{:<width$}  {value}\n", shown_title(title)))
+        .map(|(title, value)| format!("{title:<width$}  {value}\n"))
         .collect()
 }
 
@@ -176,16 +158,6 @@ pub fn safe_json(json: &str) -> String {
     })
 }
 
-/// Returns a released title as a pipe or a terminal gets it.
-pub fn shown_title(title: &str) -> &str {
-    let renamed = TERMINAL_TITLES
-        .iter()
-        .find(|(released, _)| *released == title);
-    renamed
-        .filter(|_| is_terminal())
-        .map_or(title, |(_, new)| new)
-}
-
 fn escaped(text: &str) -> String {
     replace_controls(text, |control| control.escape_default().to_string())
 }
@@ -209,7 +181,7 @@ fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
 pub fn table<T>(rows: &[T], columns: &[Column<T>]) -> String {
     let titles = columns
         .iter()
-        .map(|(title, _)| shown_title(title).to_owned())
+        .map(|(title, _)| (*title).to_owned())
         .collect();
     let cells = rows
         .iter()

@@ -101,7 +101,23 @@ const TIPS: &[(&str, &str, &str)] = &[
         "use --max-numbers, --max-daily-cap or --max-key-limit",
     ),
     ("account update", "name", "use `zajil account rename`"),
-    ("account update", "prices", "use `zajil price set`"),
+    (
+        "account update",
+        "price prices currency",
+        "use `zajil price set`",
+    ),
+    (
+        "account create,key create",
+        "name",
+        "write the name without --name",
+    ),
+    ("user create", "email", "write the address without --email"),
+    ("template list", "sync", "use `zajil template sync`"),
+    (
+        "message send,campaign send,campaign update",
+        "channel-template",
+        "use --template",
+    ),
     (
         "account update",
         "suspend suspended",
@@ -124,6 +140,21 @@ const COMMAND_TIPS: &[(&str, &str, &str)] = &[
         "use `zajil account suspend`",
     ),
     ("account", "price prices", "use `zajil price`"),
+    (
+        "number",
+        "secrets",
+        "use `zajil number update NAME --secret KEY=@FILE`",
+    ),
+    (
+        "number",
+        "options",
+        "use `zajil number update NAME --option KEY=VALUE`",
+    ),
+    (
+        "number",
+        "pace rate",
+        "use `zajil number update NAME --rate 10/s`",
+    ),
 ];
 
 /// Replaces clap's suggestion for an unknown option or subcommand, if the table has a better one.

@@ -1,4 +1,4 @@
-//! Other words for commands: released spellings, and what people guess. The help shows none of them.
+//! Other words for commands: those of the API, and what people guess. The help shows none of them.
 
 use clap::Command;
 

@@ -27,8 +27,7 @@ const REPORT_MEGABYTES: u64 = 100;
 
 /// Options of `zajil backup`.
 #[derive(Args, Debug)]
-// A single word is always the name of a file, even if it is `create`, `help` or `verify`.
-#[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
+#[command(subcommand_negates_reqs = true)]
 pub struct BackupArgs {
     /// Node to connect to.
     #[command(flatten)]
@@ -47,7 +46,7 @@ enum BackupAction {
     #[command(hide = true)]
     Create {
         /// File to create.
-        #[arg(default_value = "create", value_parser = input::named_file())]
+        #[arg(value_parser = input::named_file())]
         file: PathBuf,
     },
     /// Check that a backup or an export is complete and undamaged, without restoring it.
@@ -58,7 +57,7 @@ enum BackupAction {
     Verify {
         /// File on this machine, from `zajil backup` or `zajil export`.
         #[arg(value_parser = input::named_file())]
-        file: Option<PathBuf>,
+        file: PathBuf,
     },
 }
 
@@ -68,14 +67,7 @@ pub fn run(settings: &Settings, args: BackupArgs) -> Result<ExitCode> {
         (Some(file), None) | (None, Some(BackupAction::Create { file })) => {
             run_client(create(settings, target, &file))
         }
-        (None, Some(BackupAction::Verify { file: Some(file) })) => verify(&file, target.json),
-        (None, Some(BackupAction::Verify { file: None })) => {
-            output::warning(
-                "this writes a backup to a file named verify. To check a backup, name it: \
-                 `zajil backup verify FILE`",
-            );
-            run_client(create(settings, target, Path::new("verify")))
-        }
+        (None, Some(BackupAction::Verify { file })) => verify(&file, target.json),
         _ => bail!(UsageError(
             "use either `zajil backup FILE` or `zajil backup verify FILE`".to_owned()
         )),

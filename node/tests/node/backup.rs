@@ -24,8 +24,13 @@ fn assert_refused(folder: &Path, file: &str, code: i32, reason: &str) {
 #[test]
 fn files_of_every_release_are_verified_without_a_node() {
     let folder = tempfile::tempdir().unwrap();
-    let phones = ["0.5/linked_phone", "0.6/linked_phone", "0.7/linked_phone"];
-    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"]
+    let phones = [
+        "0.5/linked_phone",
+        "0.6/linked_phone",
+        "0.7/linked_phone",
+        "0.8/linked_phone",
+    ];
+    for version in ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"]
         .into_iter()
         .chain(phones)
     {
@@ -93,15 +98,14 @@ fn unwritable_backup_says_that_the_node_writes_it() {
 }
 
 #[test]
-fn backup_may_have_the_name_of_a_subcommand() {
+fn subcommand_without_a_file_writes_no_backup() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
-    for name in ["create", "help", "verify"] {
-        result(folder.path(), &["backup", name]);
+    for name in ["create", "verify"] {
+        let output = run(folder.path(), &["backup", name]);
 
-        let verified = zajil(folder.path(), &["backup", "verify", name]);
-
-        assert!(verified.ends_with("result   intact\n"), "{verified}");
+        assert_eq!(output.status.code(), Some(2), "{output:?}");
+        assert!(!folder.path().join(name).exists());
     }
 }
 

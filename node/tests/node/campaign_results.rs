@@ -1,4 +1,7 @@
-//! The result of a campaign at a terminal and in a pipe, and a start time that has passed.
+//! The result of a campaign with its retries, one answer at a terminal and in a pipe, and
+//! a start time that has passed.
+
+use std::time::{Duration, Instant};
 
 use super::names::Shop;
 use super::process::create_key;
@@ -22,7 +25,7 @@ fn mended(shop: &Shop) -> [String; 2] {
         "{SEND} --name rest --from-campaign sale:cancelled --only seat=3"
     ));
     let retry = shop.json("campaign retry sale --reason cancelled")["id"].to_string();
-    let waiting = shop.screen(&format!("campaign show {first}"));
+    let waiting = shop.text(&format!("campaign show {first}"));
     assert!(
         waiting.contains(&format!("campaign start {retry}")),
         "{waiting}"
@@ -32,13 +35,39 @@ fn mended(shop: &Shop) -> [String; 2] {
     [first, retry]
 }
 
+/// Waits for the last receipts, after which no figure changes.
+fn await_read(shop: &Shop, messages: usize) {
+    let began = Instant::now();
+    while shop
+        .json("message list --status read")
+        .as_array()
+        .map(Vec::len)
+        != Some(messages)
+    {
+        assert!(
+            began.elapsed() < Duration::from_mins(1),
+            "a message is not read"
+        );
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+/// Returns the words of an output without those that change with the clock, such as `(3 s ago)`.
+fn timeless(text: &str) -> Vec<&str> {
+    let mut parts = text.split(" UTC (");
+    let first = parts.next();
+    let others = parts.map(|part| part.split_once(')').map_or(part, |(_, rest)| rest));
+    let kept = first.into_iter().chain(others);
+    kept.flat_map(str::split_whitespace).collect()
+}
+
 #[test]
-fn terminal_shows_retries_but_no_follow_ups() {
+fn result_has_retries_but_no_follow_ups() {
     let shop = Shop::start();
     let [first, retry] = mended(&shop);
 
     for access in [String::new(), format!("--key {}", create_key(shop.path()))] {
-        let screen = |command: String| shop.screen(&format!("campaign {command} {access}"));
+        let screen = |command: String| shop.text(&format!("campaign {command} {access}"));
         for named in ["sale", &first, &retry] {
             for option in ["", "--follow"] {
                 let shown = screen(format!("show {named} {option}"));
@@ -55,24 +84,91 @@ fn terminal_shows_retries_but_no_follow_ups() {
 }
 
 #[test]
-fn scripts_keep_the_released_results() {
+fn option_selects_one_attempt_or_all() {
     let shop = Shop::start();
     let [first, retry] = mended(&shop);
 
-    for (named, cancelled) in [
-        (first.clone(), 3),
-        (format!("{first} --with-attempts"), 0),
-        ("sale".to_owned(), 0),
+    for (named, rows, cancelled) in [
+        (format!("{first} --with-attempts=false"), 3, 3),
+        ("sale --with-attempts=false".to_owned(), 3, 3),
+        (format!("{retry} --with-attempts=false"), 2, 0),
+        (format!("{first} --with-attempts"), 3, 0),
     ] {
-        let shown = shop.json(&format!("campaign show {named}"));
+        let shown = shop.text(&format!("campaign show {named}"));
+        let json = shop.json(&format!("campaign show {named}"));
         let report = shop.text(&format!("campaign report {named}"));
 
-        assert_eq!(shown["by_status"]["cancelled"], cancelled);
+        let counts = line(&shown, "messages  ");
+        assert_eq!(counts.contains("cancelled"), cancelled > 0, "{shown}");
+        assert_eq!(json["by_status"]["cancelled"], cancelled);
         assert_eq!(report.matches(",cancelled,").count(), cancelled);
+        assert_eq!(report.lines().count(), 1 + rows, "{report}");
     }
-    let listed = shop.text("campaign list");
-    assert!(line(&listed, &first).contains("cancelled 3"), "{listed}");
-    assert!(listed.contains(&retry), "{listed}");
+    let followed = shop.text("campaign show sale --follow --with-attempts=false");
+    assert!(followed.contains("cancelled 3"), "{followed}");
+    shop.assert_fails("campaign show sale --follow --with-attempts", 2, "--follow");
+}
+
+#[test]
+fn json_takes_an_id_for_one_attempt() {
+    let shop = Shop::start();
+    let [first, retry] = mended(&shop);
+
+    for (named, cancelled) in [(first.as_str(), 3), ("sale", 0)] {
+        let shown = shop.json(&format!("campaign show {named}"));
+
+        assert_eq!(shown["by_status"]["cancelled"], cancelled);
+    }
+    assert_eq!(shop.json("campaign list")[0]["id"].to_string(), retry);
+}
+
+#[test]
+fn terminal_and_pipe_get_the_same_answer() {
+    let shop = Shop::start();
+    let [first, retry] = mended(&shop);
+    shop.json("contact create +966501234561 --name Sara");
+    shop.json("template create welcome Hi");
+    await_read(&shop, 3);
+    let message = shop.json("message list")[0]["id"].take();
+
+    for command in [
+        "status",
+        "campaign list",
+        "campaign list --search sale",
+        "campaign show sale",
+        &format!("campaign show {first}"),
+        &format!("campaign show {retry}"),
+        &format!("campaign report {first}"),
+        "number list",
+        "number show my-instance",
+        "message list",
+        &format!("message show {message}"),
+        "contact list",
+        "template list",
+    ] {
+        let (piped, screen) = (shop.text(command), shop.screen(command));
+
+        assert_eq!(timeless(&piped), timeless(&screen), "{piped}\n{screen}");
+    }
+    assert!(shop.text("number list").contains("  phone number  "));
+    assert!(shop.text("template list").contains("Meta's templates"));
+}
+
+#[test]
+fn start_fails_if_the_campaign_stays_paused() {
+    let shop = Shop::start();
+    shop.json("contact create +966501234561 --column Due=900 --group 7");
+    let send = "campaign send --number my-instance --group 7 --content {{Due}} --draft";
+    let id = shop.json(send)["id"].take();
+    shop.json("contact update +966501234561 --column Due=");
+
+    shop.assert_fails(
+        &format!("campaign start {id}"),
+        1,
+        "is paused, and sends nothing",
+    );
+
+    assert_eq!(shop.json(&format!("campaign show {id}"))["state"], "paused");
 }
 
 #[test]

@@ -155,7 +155,7 @@ fn templates_are_listed_for_batches() {
 fn account_is_chosen_by_an_arabic_name() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
-    zajil(folder.path(), &["account", "create", "--name", "مخبز"]);
+    zajil(folder.path(), &["account", "create", "مخبز"]);
     zajil(
         folder.path(),
         &["number", "create", "bread", "--account", "مخبز"],
@@ -173,9 +173,9 @@ fn account_is_chosen_by_an_arabic_name() {
 fn accounts_and_users_are_listed() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
-    zajil(folder.path(), &["account", "create", "--name", "cafe"]);
+    zajil(folder.path(), &["account", "create", "cafe"]);
     let email = "sara@example.com";
-    let create = ["user", "create", "--email", email, "--account", "cafe"];
+    let create = ["user", "create", email, "--account", "cafe"];
     zajil(folder.path(), &create);
 
     let accounts = result(folder.path(), &["account", "list"]);

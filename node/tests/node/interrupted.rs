@@ -19,7 +19,7 @@ fn only_a_command_without_changes_exits_with_five() {
     let folder = tempfile::tempdir().unwrap();
     let (folder, _node) = (folder.path(), Running::start(folder.path()));
     write_list(folder);
-    let key = result(folder, &words("key create --name script --limit 1"));
+    let key = result(folder, &words("key create script --limit 1"));
     let key = key["key"].as_str().unwrap();
     let send =
         format!("batch send list.csv --instance my-instance --content Hi --json --key {key}");

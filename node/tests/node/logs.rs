@@ -48,7 +48,7 @@ fn commands_for_users_and_accounts_appear_in_the_audit_log() {
     let command = |line: &str| result(folder.path(), &Vec::from_iter(line.split(' ')));
 
     for (line, action) in [
-        ("user create --email sara@x --role viewer", "user.created"),
+        ("user create sara@x --role viewer", "user.created"),
         ("user set Sara@x --role sender", "user.updated"),
         ("user password sara@x", "user.password_reset"),
         ("user disable sara@x", "user.disabled"),

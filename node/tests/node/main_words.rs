@@ -1,4 +1,4 @@
-//! The obvious command does the obvious thing, and a terminal shows only what matters.
+//! The obvious command does the obvious thing, and its output shows only what matters.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -69,7 +69,7 @@ fn name_means_the_campaign_with_its_retries() {
     assert_eq!(shop.json("campaign show guests")["by_status"]["pending"], 1);
     let by_id = format!("campaign show {first}");
     assert_eq!(shop.json(&by_id)["by_status"]["cancelled"], 1);
-    let screen = shop.screen(&by_id);
+    let screen = shop.text(&by_id);
     assert!(
         screen.contains("pending 1") && screen.contains("(running)"),
         "{screen}"
@@ -154,13 +154,12 @@ fn template_commands_reach_metas_templates() {
 
     assert_eq!(of_new_node, synced);
     assert_eq!(shop.json("template list --meta"), synced);
-    assert_eq!(shop.json("template channel"), synced);
     assert_eq!(
         shop.json("template show order_update")["status"],
         "approved"
     );
     assert_eq!(shop.json("template show welcome")["id"], saved);
-    assert!(stderr(&run(shop.path(), &["template", "list"])).contains("--meta"));
+    assert!(stderr(&run(shop.path(), &["template", "list", "--json"])).contains("--meta"));
     shop.assert_fails("template create a Hi --footer b", 2, "cannot be used");
     shop.assert_fails("template create a --body Hi", 2, "--number");
     let typed = "template create Winter-Sale --number my-instance --language en --category utility";
@@ -216,26 +215,27 @@ fn report_has_semicolons_on_request() {
 }
 
 #[test]
-fn terminal_shows_less_than_a_pipe() {
+fn text_leaves_out_what_does_not_matter() {
     let shop = Shop::start();
     shop.draft("--content Hi");
 
     for (command, word) in [
         ("status", "retention_sweep"),
         ("campaign show guests", "sealed"),
-        ("campaign list", "rows"),
+        ("campaign list", "sealed"),
     ] {
-        assert!(shop.text(command).contains(word), "{command}");
-        assert!(!shop.screen(command).contains(word), "{command}");
+        assert!(shop.json(command).to_string().contains(word), "{command}");
+        assert!(!shop.text(command).contains(word), "{command}");
     }
-    assert!(shop.screen("status").lines().count() <= 12);
-    assert!(shop.screen("status --all").contains("retention_sweep"));
+    assert!(shop.text("status").lines().count() <= 12);
+    assert!(shop.text("status --all").contains("retention_sweep"));
 }
 
 #[test]
 fn status_shows_health_while_storage_fails() {
     let health = json!({
-        "ready": false, "durability": "", "checks": { "store": { "ok": false, "detail": "timeout" } },
+        "ready": false, "durability": "", "duties": [],
+        "checks": { "store": { "ok": false, "detail": "timeout" } },
     });
     let output = with_node(
         axum::Router::new().route(

@@ -1,4 +1,4 @@
-//! The names of commands and options, their released spellings, and names in place of ids.
+//! The names of commands and options, their synonyms, and names in place of ids.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use zajil_node::cli::Cli;
 
 use super::process::{Running, result, run, stderr, stdout, zajil};
 
-/// A released spelling, and today's spelling.
+/// A synonym, and the spelling of the manual.
 const SPELLINGS: &str = "\
 instance show a = number show a
 instance pair a --number +1 = number pair a --phone +1
@@ -23,14 +23,14 @@ suppression remove +1 = opt-out delete +1
 contact add +1 = contact create +1
 contact set 1 --number +1 = contact update 1 --phone +1
 contact remove 1 = contact delete 1
-template channel edit a --number b = template channel update a --number b
+template edit a --number b = template update a --number b
 key delete 1 = key revoke 1
 number set a --rate 1/s = number update a --rate 1/s
 template add a b = template create a b
-template channel --instance a = template channel --number a
-template channel show a --instance b = template channel show a --number b
-template channel stop-button add a b --instance c = template channel stop-button create a b --number c
-template channel stop-button remove a b = template channel stop-button delete a b
+template list --instance a = template list --number a
+template show a --instance b = template show a --number b
+template stop-button add a b --instance c = template stop-button create a b --number c
+template stop-button remove a b = template stop-button delete a b
 message status 1 = message show 1
 message send --instance a +1 Hi = message send --number a +1 Hi
 message list --instance a --batch 1 = message list --number a --campaign 1
@@ -100,25 +100,24 @@ impl Shop {
 }
 
 #[test]
-fn released_spellings_mean_the_same() {
+fn synonyms_mean_the_same() {
     let parsed = |line: &str| {
         let cli = Cli::try_parse_from(format!("zajil {line}").split(' '));
         format!("{:?}", cli.unwrap_or_else(|error| panic!("{error}")))
     };
 
     for pair in SPELLINGS.lines() {
-        let (released, today) = pair.split_once(" = ").unwrap();
+        let (synonym, usual) = pair.split_once(" = ").unwrap();
 
-        assert_eq!(parsed(released), parsed(today));
+        assert_eq!(parsed(synonym), parsed(usual));
     }
 }
 
 #[test]
-fn name_is_an_argument_or_an_option() {
+fn name_is_an_argument() {
     let shop = Shop::start();
 
     assert_eq!(shop.json("key create new")["name"], "new");
-    assert_eq!(shop.json("key create --name old")["name"], "old");
     assert_eq!(shop.json("user create a@example.com")["name"], "a");
     assert_eq!(shop.json("account create bakery")["name"], "bakery");
     shop.assert_fails("key create", 2, "NAME");
@@ -163,24 +162,6 @@ fn digits_select_a_saved_text_and_names_a_template() {
     assert_eq!(shop.json("message list")[0]["content"], "Seat:7");
     assert_eq!(shop.draft(&format!("--template {id}"))["taken"], 1);
     shop.assert_fails(&format!("{send} {id} --language ar"), 2, "saved text");
-    let outcome = |option: &str| {
-        let line = format!("campaign send guests.csv --number my-instance --dry-run {option} sale");
-        run(shop.path(), &Vec::from_iter(line.split(' ')))
-    };
-    assert_eq!(outcome("--template"), outcome("--channel-template"));
-}
-
-#[test]
-fn pipes_get_the_released_output() {
-    let shop = Shop::start();
-
-    let templates = shop.text("template list");
-    let sent = shop.text(&format!("message send --number my-instance {SARA} Hi"));
-    let deleted = shop.text("number delete my-instance");
-
-    assert_eq!(templates, "id  name  variables  created\n");
-    assert!(sent.contains("\ninstance   my-instance\n"), "{sent}");
-    assert_eq!(deleted, "instance my-instance is deleted\n");
 }
 
 #[test]

@@ -113,16 +113,9 @@ fn commands_create_instances_keys_users_and_accounts() {
     let run = |args: &[&str]| zajil(folder.path(), args);
 
     let instance = run(&["instance", "create", "second", "--rate", "50/s"]);
-    let key = run(&[
-        "key",
-        "create",
-        "--name",
-        "shop",
-        "--permissions",
-        "send_message",
-    ]);
-    let user = run(&["user", "create", "--email", "owner@example.com"]);
-    let account = run(&["account", "create", "--name", "Another"]);
+    let key = run(&["key", "create", "shop", "--permissions", "send_message"]);
+    let user = run(&["user", "create", "owner@example.com"]);
+    let account = run(&["account", "create", "Another"]);
 
     assert!(instance.contains("second"), "{instance}");
     assert!(key.contains("sk_live_"), "{key}");

@@ -85,7 +85,7 @@ pub(crate) fn stderr(output: &Output) -> String {
 }
 
 pub(crate) fn create_key(folder: &Path) -> String {
-    let key = result(folder, &["key", "create", "--name", "web"]);
+    let key = result(folder, &["key", "create", "web"]);
     key["key"].as_str().expect("it is shown once").to_owned()
 }
 

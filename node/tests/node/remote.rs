@@ -174,7 +174,7 @@ fn operator_finds_what_only_one_account_has() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let _node = Running::start(folder);
-    zajil(folder, &["account", "create", "--name", "cafe"]);
+    zajil(folder, &["account", "create", "cafe"]);
     let create = |name: &str| result(folder, &["instance", "create", name, "--account", "cafe"]);
     let (orders, namesake) = (create("orders"), create("my-instance"));
     let show = |name: &str| result(folder, &["instance", "show", name]);

@@ -57,7 +57,7 @@ fn exit_codes_distinguish_missing_and_refused() {
 fn unknown_instance_is_reported_with_its_option() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
-    let create = ["key", "create", "--name", "web", "--allowed-instances"];
+    let create = ["key", "create", "web", "--allowed-instances"];
 
     let by_name = run(folder.path(), &[&create[..], &["my-instance"]].concat());
     let unknown = run(folder.path(), &[&create[..], &["nobody"]].concat());
@@ -204,7 +204,7 @@ fn status_shows_the_backlog_and_why_it_waits() {
         &[&["message", "send"], &TO[..], &["Hi"]].concat(),
     );
 
-    let screen = zajil(folder.path(), &["status"]);
+    let screen = zajil(folder.path(), &["status", "--all"]);
     let overview = result(folder.path(), &["status"]);
 
     assert!(

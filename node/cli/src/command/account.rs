@@ -36,13 +36,11 @@ const COLUMNS: &[Column<AccountDetail>] = columns! { |account|
     "max daily cap" => account.max_daily_cap,
 };
 
-const OTHER_SETTINGS: [&str; 13] = [
+const OTHER_SETTINGS: [&str; 11] = [
     "max_key_limit",
     "max_numbers",
     "max_daily_cap",
     "RuleOptions",
-    "currency",
-    "prices",
     "stop_words",
     "ambiguous_words_stop",
     "possible_opt_outs_stop",
@@ -59,11 +57,7 @@ pub enum AccountAction {
     #[command(after_help = examples(&["zajil account create bakery --country SA"]))]
     Create {
         /// Name of the account.
-        #[arg(required_unless_present = "name_option")]
-        name: Option<String>,
-        /// Released scripts pass the name as `--name`, so that option still works.
-        #[arg(long = "name", hide = true, conflicts_with = "name")]
-        name_option: Option<String>,
+        name: String,
         /// What to do when Zajil cannot tell whether WhatsApp has accepted a message. A single
         /// message can override this choice.
         #[arg(long, value_enum)]
@@ -255,12 +249,11 @@ pub async fn run(settings: &Settings, mut args: OperatorArgs<AccountAction>) -> 
         }
         AccountAction::Create {
             name,
-            name_option,
             on_ambiguous,
             country,
         } => {
             let body = NewAccount::fields()
-                .name(name.or(name_option))
+                .name(name)
                 .on_ambiguous(on_ambiguous)
                 .country(country);
             client.call(CreateAccount::call(body)).await?

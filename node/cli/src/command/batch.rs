@@ -16,7 +16,7 @@ use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::client::{Client, NodeClient};
 use crate::output;
 use crate::settings::Settings;
-use attempts::Control;
+use attempts::{Control, Scope};
 
 mod attempts;
 mod audience;
@@ -75,12 +75,13 @@ pub enum BatchAction {
         /// automatically, the exit code is 1.
         #[arg(long)]
         follow: bool,
-        /// Include the campaign's retries and follow-up campaigns. Each recipient in the list is
-        /// counted once, with their best result. For example, if a message failed but its retry was
-        /// delivered, the recipient counts as delivered.
-        /// Without this option, a terminal shows the campaign with its retries, as the console does.
-        #[arg(long, conflicts_with = "follow")]
-        with_attempts: bool,
+        /// Also include the follow-up campaigns. Each recipient in the list is counted once, with
+        /// their best result. With `false`, show only the original campaign, or only the retry whose
+        /// id you give [default: the campaign with its retries. With --json, an id selects one
+        /// attempt].
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+        #[arg(default_missing_value = "true")]
+        with_attempts: Option<bool>,
     },
     /// Change a draft, or change the sending rules of a running campaign.
     ///
@@ -97,6 +98,8 @@ pub enum BatchAction {
     #[command(after_help = examples(&["zajil campaign test guests +966501234567"]))]
     Test(test_send::TestArgs),
     /// Start sending a campaign that is still a draft.
+    ///
+    /// The exit code is 1 if the campaign is paused after the command, and so sends nothing.
     #[command(after_help = examples(&["zajil campaign start guests"]))]
     Start {
         /// Name or id of the campaign.
@@ -200,11 +203,13 @@ pub enum BatchAction {
         /// understand.
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
         time_zone: Option<String>,
-        /// Include the campaign's retries and follow-up campaigns, and write only the best result
-        /// for each recipient in the list. Without this option, a command at a terminal includes
-        /// only the retries, as the console does.
-        #[arg(long, conflicts_with = "refused")]
-        with_attempts: bool,
+        /// Also include the follow-up campaigns, and write only the best result for each recipient
+        /// in the list. With `false`, write only the original campaign, or only the retry whose id
+        /// you give [default: the campaign with its retries. With --json, an id selects one
+        /// attempt].
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+        #[arg(default_missing_value = "true", conflicts_with = "refused")]
+        with_attempts: Option<bool>,
     },
 }
 
@@ -220,11 +225,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
         BatchAction::Show {
             campaign,
             follow: true,
-            ..
-        } => {
-            let id = attempts::to_follow(&client, current(campaign).await?, json).await?;
-            progress::follow(&client, id, json).await
-        }
+            with_attempts,
+        } => attempts::follow(&client, &find(campaign).await?, with_attempts, json).await,
         BatchAction::Show {
             campaign,
             with_attempts,
@@ -275,8 +277,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
         } => {
             let campaign = find(campaign).await?;
             let (id, file) = (campaign.first, file.as_deref());
-            let is_for_person = attempts::is_for_person(json);
-            let with_attempts = with_attempts || (!is_for_person && campaign.has_retries());
+            let scope = Scope::of(&campaign, with_attempts, json);
             let format = semicolons
                 .then_some("excel_semicolon")
                 .or(excel.then_some("excel"));
@@ -293,8 +294,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                     .left_out(left_out.then_some(true))
                     .conversions(conversions.then_some(true))
                     .flow_answers(flow_answers.then_some(true))
-                    .with_retries(is_for_person.then_some(true))
-                    .with_attempts(with_attempts.then_some(true));
+                    .with_retries((scope == Scope::Retries).then_some(true))
+                    .with_attempts((scope == Scope::Attempts).then_some(true));
                 let readers = if flow_answers {
                     Readers::Owner
                 } else {

@@ -30,7 +30,7 @@ mod matching;
 
 const COLUMNS: &[Column<Contact>] = columns! { |contact|
     "id" => contact.id,
-    "number" => contact.phone_number,
+    "phone number" => contact.phone_number,
     "name" => contact.name,
     "label" => contact.label,
     "group" => contact.group_ids,

@@ -4,13 +4,13 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::instances::{
     ConnectInstance, DisconnectInstance, GetInstance, InstanceDetail, InstanceSummary,
-    ListInstances, PauseInstance, PurgeInstance, Rate, RegisterInstance, Registration,
-    ResumeInstance, SkipWait,
+    ListInstances, PauseInstance, PurgeInstance, RegisterInstance, Registration, ResumeInstance,
+    SkipWait,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_tasks::boxed;
 
-use super::{connect, examples, rate, secrets};
+use super::{connect, examples, secrets};
 use crate::client::{Client, NodeClient, NodeOptions};
 use crate::exit::UsageError;
 use crate::output::{self, Column, columns, shown_time};
@@ -34,7 +34,7 @@ const LIST_COLUMNS: &[Column<InstanceSummary>] = columns! { |instance|
     "id" => instance.id,
     "name" => instance.instance_name,
     "session" => instance.connection_status,
-    "number" => instance.phone_number,
+    "phone number" => instance.phone_number,
     "created" => shown_time(instance.created_at),
     "problems" => instance.problems,
     "warnings" => instance.warning_kinds,
@@ -124,46 +124,9 @@ pub enum InstanceAction {
         #[arg(long, value_name = "@FILE", default_value = "-")]
         pin: String,
     },
-    /// Replace secrets, like `zajil number update --secret`.
-    #[command(hide = true)]
-    Secrets {
-        /// Name or id of the number.
-        #[arg(value_name = "NAME")]
-        instance: String,
-        /// Secret to replace. KEY=@FILE reads the value from a file, and KEY=- from a prompt or
-        /// standard input. Can be repeated.
-        #[arg(long = "secret", value_name = "KEY=@FILE", value_parser = secrets::pair,
-              required = true)]
-        secrets: Vec<(String, String)>,
-    },
-    /// Change options, like `zajil number update --option`.
-    #[command(hide = true)]
-    Options {
-        /// Name or id of the number.
-        #[arg(value_name = "NAME")]
-        instance: String,
-        /// Options such as first_contacts_per_day=100. An empty value restores the default.
-        #[arg(value_name = "KEY=VALUE", value_parser = pair, required = true)]
-        options: Vec<(String, String)>,
-    },
     /// Subcommands for linked phones.
     #[command(flatten)]
     Phone(PhoneAction),
-    /// Change the sending rate, like `zajil number update --rate`.
-    #[command(hide = true)]
-    Pace {
-        /// Name or id of the number.
-        #[arg(value_name = "NAME")]
-        instance: String,
-        /// Maximum rate, such as 10/s, 12/min or 500/h.
-        #[arg(value_parser = rate::parse, required_unless_present = "singles_percent")]
-        rate: Option<Rate>,
-        /// Reserve this percentage of the daily limit for single messages, such as login codes, so
-        /// that campaigns cannot use it up. The daily limit is how many people Meta lets your
-        /// business contact in 24 hours.
-        #[arg(long, value_name = "0..90")]
-        singles_percent: Option<u8>,
-    },
     /// Pause a number. Its messages wait until you resume it.
     #[command(after_help = examples(&["zajil number pause shop"]))]
     Pause(Named),
@@ -252,35 +215,6 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             client.call(RegisterInstance::call(&instance, body)).await?;
             let done = format!("the number of {instance} is registered");
             output::print_done(&done, json)
-        }
-        InstanceAction::Secrets { instance, secrets } => {
-            let change = UpdateArgs {
-                instance,
-                secrets,
-                ..UpdateArgs::default()
-            };
-            update::run(client, change, json).await
-        }
-        InstanceAction::Options { instance, options } => {
-            let change = UpdateArgs {
-                instance,
-                options,
-                ..UpdateArgs::default()
-            };
-            update::run(client, change, json).await
-        }
-        InstanceAction::Pace {
-            instance,
-            rate,
-            singles_percent,
-        } => {
-            let change = UpdateArgs {
-                instance,
-                rate,
-                singles_percent,
-                ..UpdateArgs::default()
-            };
-            update::run(client, change, json).await
         }
         InstanceAction::Phone(action) => linked_phone::run(client, action, json).await,
         InstanceAction::Pause(named) => {

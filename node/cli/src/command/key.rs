@@ -43,11 +43,7 @@ pub enum KeyAction {
     ]))]
     Create {
         /// Name of the API key, such as the name of the program that will use it.
-        #[arg(required_unless_present = "name_option")]
-        name: Option<String>,
-        /// Released scripts pass the name as `--name`, so that option still works.
-        #[arg(long = "name", hide = true, conflicts_with = "name")]
-        name_option: Option<String>,
+        name: String,
         /// Permissions of the API key [default: all].
         #[arg(long, value_delimiter = ',', value_parser = Permission::WORDS.to_vec(), value_name = "PERMISSION,…")]
         permissions: Vec<String>,
@@ -121,7 +117,6 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
     match args.action {
         KeyAction::Create {
             name,
-            name_option,
             permissions,
             limit,
             expires_at,
@@ -133,7 +128,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
             let mut all = Permission::WORDS.to_vec();
             all.retain(|word| *word != Permission::ReportConversions.as_str());
             let body = NewApiKey::fields()
-                .name(name.or(name_option))
+                .name(name)
                 .permissions(all)
                 .given(unless_empty(permissions), |body, chosen| {
                     body.permissions(chosen)

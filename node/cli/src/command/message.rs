@@ -21,7 +21,7 @@ const SENT: &[Column<SentShort>] = columns! { |sent|
     "message" => sent.message_id,
     "status" => sent.status,
     "recipient" => sent.recipient,
-    "instance" => sent.instance.name,
+    "number" => sent.instance.name,
 };
 
 const VOTES: &[Column<OptionVotes>] = columns! { |option|

@@ -30,7 +30,7 @@ const MESSAGE_COLUMNS: &[Column<PersonMessage>] = columns! { |message|
     "id" => message.id,
     "time" => shown_time(time_of(message)),
     "direction" => message.direction,
-    "instance" => message.instance.name,
+    "number" => message.instance.name,
     "status" => if message.echo {
         "echo".to_owned()
     } else if message.skipped {

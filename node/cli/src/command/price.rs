@@ -3,9 +3,7 @@
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use serde_json::json;
-use zajil_contract::accounts::{
-    AccountSettings, AccountSettingsChange, EarlierPrice, GetAccount, Price, UpcomingPrice,
-};
+use zajil_contract::accounts::{AccountSettings, EarlierPrice, GetAccount, Price, UpcomingPrice};
 use zajil_model::reports::results::PriceCategory;
 use zajil_tasks::boxed;
 
@@ -15,10 +13,9 @@ use crate::client::Client;
 use crate::exit::UsageError;
 use crate::output::{self, Column, columns, shown};
 use crate::settings::Settings;
+use changes::PriceChanges;
 
 mod changes;
-
-pub(super) use changes::PriceChanges;
 
 const PRICES: &[Column<Price>] = columns! { |price|
     "category" => price.category,
@@ -108,8 +105,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<PriceAction>) -> Result
             currency,
             first_day: day.prices_from.as_deref(),
         };
-        let unchanged = AccountSettingsChange::fields;
-        changes.apply(&client, &unchanged).await?;
+        changes.apply(&client).await?;
     }
     let account = client.call(GetAccount::call()).await?.data;
     let mut text = Vec::from_iter(account.prices.iter().map(|today| {
@@ -142,7 +138,7 @@ pub(super) fn tables(account: &AccountSettings) -> impl Iterator<Item = String> 
     tables.into_iter().flatten()
 }
 
-pub(super) fn parse(text: &str) -> Result<Price, String> {
+fn parse(text: &str) -> Result<Price, String> {
     let price = text.split_once('=');
     let price = price.and_then(|(charge, amount)| price_of(charge, amount));
     price.ok_or_else(|| must_be_like("marketing:SA=0.05"))

@@ -33,8 +33,8 @@ const SHORT_TABLE: usize = 4;
 /// Options of `zajil status`.
 #[derive(Args, Debug)]
 pub struct StatusArgs {
-    /// Also show healthy background jobs, and up to 15 numbers even if they are idle. A pipe and
-    /// --json always get these.
+    /// Also show healthy background jobs, and up to 15 numbers even if they are idle. --json always
+    /// includes these.
     #[arg(long)]
     pub all: bool,
     /// Node to connect to.
@@ -115,7 +115,7 @@ pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
             return Err(error);
         }
     };
-    if output::is_terminal() && !args.all && !args.target.json {
+    if !args.all && !args.target.json {
         overview.shorten();
     }
     let text = screen::text(&overview);

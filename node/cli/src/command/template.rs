@@ -1,7 +1,7 @@
 //! `zajil template`: manages the templates that Meta approves, and saved texts.
 
 use anyhow::Result;
-use clap::{ArgGroup, Args, Subcommand};
+use clap::{ArgGroup, Subcommand};
 use zajil_tasks::boxed;
 
 use super::{SharedArgs, connect_with_key, examples};
@@ -25,27 +25,10 @@ pub(super) mod stop_buttons;
 /// Subcommands of `zajil template`.
 #[derive(Debug, Subcommand)]
 pub enum TemplateAction {
-    #[command(flatten)]
-    Main(Box<Action>),
-    /// Manage Meta's templates, like `zajil template`. Without a subcommand, this lists them.
-    #[command(hide = true)]
-    Channel(Box<ChannelArgs>),
-}
-
-#[derive(Args, Debug)]
-pub struct ChannelArgs {
-    #[command(flatten)]
-    list: ListArgs,
-    #[command(subcommand)]
-    action: Option<Action>,
-}
-
-#[derive(Debug, Subcommand)]
-pub enum Action {
     /// List Meta's templates, with their status and their parameters, and your saved texts.
     ///
-    /// With --json or in a pipe, the output has only one of the two lists: Meta's templates with
-    /// --meta or --number, and otherwise the saved texts.
+    /// With --json, the output has only one of the two lists: Meta's templates with --meta or
+    /// --number, and otherwise the saved texts.
     #[command(after_help = examples(&["zajil template list", "zajil template list --number shop"]))]
     List(ListArgs),
     /// Fetch the latest templates from Meta, and list them.
@@ -73,7 +56,7 @@ pub enum Action {
         .args(["body", "components", "library", "saved_text"])))]
     Create {
         #[command(flatten)]
-        draft: TemplateArgs,
+        draft: Box<TemplateArgs>,
         #[command(flatten)]
         special: Box<SpecialArgs>,
         /// Content of a saved text, or `-` for standard input. For a template, use --body.
@@ -90,7 +73,7 @@ pub enum Action {
     ]))]
     Update {
         #[command(flatten)]
-        draft: TemplateArgs,
+        draft: Box<TemplateArgs>,
         #[command(flatten)]
         removals: Removals,
     },
@@ -109,36 +92,28 @@ pub enum Action {
 pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Result<()> {
     let client = &connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
-    let action = match args.action {
-        TemplateAction::Main(action) => *action,
-        TemplateAction::Channel(channel) => match channel.action {
-            None => Action::List(channel.list.of_meta(None)),
-            Some(Action::List(inner)) => Action::List(channel.list.of_meta(Some(inner))),
-            Some(action) => action,
-        },
-    };
-    match action {
-        Action::List(args) => list::run(client, args, json).await,
-        Action::Sync { instance } => list::sync(client, instance, json).await,
-        Action::Show(named) => show(client, named, json).await,
-        Action::Create {
+    match args.action {
+        TemplateAction::List(args) => list::run(client, args, json).await,
+        TemplateAction::Sync { instance } => list::sync(client, instance, json).await,
+        TemplateAction::Show(named) => show(client, named, json).await,
+        TemplateAction::Create {
             draft,
             saved_text: Some(text),
             ..
         } => saved::create(client, &draft.named.name, text, json).await,
-        Action::Create { draft, special, .. } => {
-            channel::create(client, draft, *special, json).await
+        TemplateAction::Create { draft, special, .. } => {
+            channel::create(client, *draft, *special, json).await
         }
-        Action::Update {
+        TemplateAction::Update {
             mut draft,
             removals,
         } => {
             draft.named.find_number(client).await?;
-            channel::print(&channel::edit(client, draft, &removals).await?, json)
+            channel::print(&channel::edit(client, *draft, &removals).await?, json)
         }
-        Action::StopButton(action) => stop_buttons::run(client, action, json).await,
-        Action::Unpause(named) => channel::unpause(client, named, json).await,
-        Action::Delete(named) => channel::delete(client, named, json).await,
+        TemplateAction::StopButton(action) => stop_buttons::run(client, action, json).await,
+        TemplateAction::Unpause(named) => channel::unpause(client, named, json).await,
+        TemplateAction::Delete(named) => channel::delete(client, named, json).await,
     }
 }
 

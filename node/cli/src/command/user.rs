@@ -51,11 +51,7 @@ pub enum UserAction {
     #[command(after_help = examples(&["zajil user create sara@example.com --role sender"]))]
     Create {
         /// Email address to sign in with.
-        #[arg(required_unless_present = "email_option")]
-        email: Option<String>,
-        /// Released scripts pass the email address as `--email`, so that option still works.
-        #[arg(long = "email", hide = true, conflicts_with = "email")]
-        email_option: Option<String>,
+        email: String,
         /// Display name [default: the part of the email address before the at sign].
         #[arg(long)]
         name: Option<String>,
@@ -174,12 +170,10 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
     let user = match args.action {
         UserAction::Create {
             email,
-            email_option,
             name,
             role,
             password_stdin,
         } => {
-            let email = email.or(email_option).unwrap_or_default();
             let body = NewAccountUser::fields()
                 .name(name.as_deref().or_else(|| email.split('@').next()))
                 .email(&email)

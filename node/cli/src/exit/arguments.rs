@@ -49,7 +49,7 @@ fn argument_for(path: &str, command: &Command) -> Option<String> {
         let mut arguments = command.get_arguments();
         arguments.any(|each| each.get_long() == Some(long))
     };
-    // The hidden `--channel-template` has the name of this field, but people type `--template`.
+    // Only the whole object is `--template`. Its parts have options of their own.
     if path == "channel_template" && has("template") {
         return Some("--template".to_owned());
     }

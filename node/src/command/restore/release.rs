@@ -19,14 +19,13 @@ use zajil_node_cli::settings::Settings;
 use super::what_is_missing;
 
 const COLUMNS: &[Column<UnconfirmedBatch>] = columns! { |batch|
-    "batch" => batch.id,
+    "campaign" => batch.id,
     "account" => batch.account_id,
     "name" => batch.name,
     "state" => batch.state,
     "start" => shown_time(batch.start_at),
     "may have left" => {
-        // Scripts expect a number.
-        if is_uncounted(batch) && output::is_terminal() {
+        if is_uncounted(batch) {
             "unknown".to_owned()
         } else {
             shown(&batch.due)
@@ -225,7 +224,7 @@ const fn has_missed_start(batch: &UnconfirmedBatch) -> bool {
 fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
     let tally = plan.map(|plan| plan.tally);
     let mut settled = shown(&tally.map(|tally| tally.unknown));
-    if output::is_terminal() && tally.is_some_and(|tally| tally.unknown > 0) {
+    if tally.is_some_and(|tally| tally.unknown > 0) {
         settled.push_str(" (marked unknown and not sent, because they may have been sent already)");
     }
     let figures = output::aligned(&[

@@ -2,9 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
-use zajil_contract::accounts::{
-    AccountSettings, AccountSettingsChange, GetAccount, Price, UpdateAccount,
-};
+use zajil_contract::accounts::{AccountSettings, AccountSettingsChange, GetAccount, UpdateAccount};
 use zajil_contract::operations::{AccountDetail, ListAccounts};
 use zajil_contract::route::Fields;
 use zajil_model::opt_outs::marketing_cap::MarketingCap;
@@ -12,8 +10,7 @@ use zajil_model::opt_outs::marketing_cap::MarketingCap;
 use crate::client::{Client, Entry, NodeClient, entries};
 use crate::command::batch::hours;
 use crate::command::batch::rules::{NONE, RuleOptions};
-use crate::command::price::{self, PriceChanges};
-use crate::command::{given, rate};
+use crate::command::{given, price, rate};
 use crate::output::{self, Column, columns};
 
 const RULES: &[Column<AccountSettings>] = columns! { |account|
@@ -40,13 +37,6 @@ pub struct CampaignOptions {
     /// that language instead. `none` removes the setting.
     #[arg(long, value_name = "LANGUAGE")]
     pub list_language: Option<String>,
-    /// Released scripts set prices with these options instead of `zajil price set`.
-    #[arg(long, hide = true, requires = "prices")]
-    pub currency: Option<String>,
-    #[arg(long = "price", hide = true, value_parser = price::parse)]
-    pub prices: Vec<Price>,
-    #[arg(long, hide = true, requires = "prices")]
-    pub prices_from: Option<String>,
 }
 
 /// `None` removes the cap.
@@ -54,25 +44,14 @@ type CapChoice = Option<MarketingCap>;
 
 impl CampaignOptions {
     pub(super) fn are_given(&self) -> bool {
-        !self.prices.is_empty() || !self.rule_changes().is_empty()
+        !self.rule_changes().is_empty()
     }
 
     pub(super) async fn apply(&self, client: &NodeClient, named: Option<&str>) -> Result<()> {
         let client = client.for_account(find(client, named).await?.data.id);
-        if self.prices.is_empty() {
-            output::warnings(
-                &client
-                    .call(UpdateAccount::call(self.rule_changes()))
-                    .await?,
-            );
-            return Ok(());
-        }
-        let changes = PriceChanges {
-            prices: &self.prices,
-            currency: self.currency.as_deref(),
-            first_day: self.prices_from.as_deref(),
-        };
-        changes.apply(&client, &|| self.rule_changes()).await
+        let change = UpdateAccount::call(self.rule_changes());
+        output::warnings(&client.call(change).await?);
+        Ok(())
     }
 
     fn rule_changes(&self) -> Fields<AccountSettingsChange> {

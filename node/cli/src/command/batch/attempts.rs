@@ -1,17 +1,14 @@
 //! Shows, pauses, resumes and cancels a campaign together with its retries.
-//!
-//! A person gets the result that the console shows: with retries, and without follow-ups. Scripts get
-//! the released one, in which an id means one batch, and a name all attempts of a retried campaign.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use zajil_contract::batches::{BatchDetail, CancelBatch, GetBatch, PauseBatch, ResumeBatch};
 use zajil_contract::overview::{CampaignDetail, GetCampaign};
 use zajil_contract::words::BatchState;
 
-use super::screen;
+use super::{progress, screen};
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::lookup::Campaign;
-use crate::exit::Failure;
+use crate::exit::{Failure, UsageError};
 use crate::output::{self, shown};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -21,13 +18,39 @@ pub(super) enum Control {
     Cancel,
 }
 
+/// The attempts of a campaign that a result counts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// One batch.
+    Alone,
+    /// The campaign with its retries and without its follow-ups, as the console shows it.
+    Retries,
+    /// The campaign with its retries and its follow-ups.
+    Attempts,
+}
+
+impl Scope {
+    /// Without `--with-attempts`, JSON follows the API: an id means one batch, and the name of a
+    /// retried campaign means all its attempts.
+    pub(super) fn of(campaign: &Campaign, with_attempts: Option<bool>, json: bool) -> Self {
+        match with_attempts {
+            Some(true) => Self::Attempts,
+            Some(false) => Self::Alone,
+            None if !json => Self::Retries,
+            None if campaign.has_retries() => Self::Attempts,
+            None => Self::Alone,
+        }
+    }
+}
+
 pub(super) async fn show(
     client: &NodeClient,
     campaign: &Campaign,
-    with_attempts: bool,
+    with_attempts: Option<bool>,
     json: bool,
 ) -> Result<()> {
-    let is_merged = with_attempts || (!is_for_person(json) && campaign.has_retries());
+    let scope = Scope::of(campaign, with_attempts, json);
+    let is_merged = scope == Scope::Attempts;
     let call = GetBatch::call(campaign.first).with_attempts(is_merged.then_some(true));
     if json {
         return super::show(client, call, json).await;
@@ -35,7 +58,7 @@ pub(super) async fn show(
     let batch = client.call(call).await?;
     output::warnings(&batch);
     if !is_merged {
-        return print_result(client, &batch.data).await.map(drop);
+        return print_result(client, &batch.data, scope).await.map(drop);
     }
     let mut note = None;
     if let Some(latest) = batch.data.attempts.last() {
@@ -45,9 +68,18 @@ pub(super) async fn show(
     output::print(&screen::text_with_note(&batch.data, note))
 }
 
-/// Prints a batch, or on a terminal its whole campaign. Returns what it has printed the figures of.
-pub(super) async fn print_result(client: &NodeClient, batch: &BatchDetail) -> Result<BatchDetail> {
-    let Some(campaign) = merged(client, batch).await? else {
+/// Prints a batch alone, or its campaign with the retries. Returns the batch whose figures it has
+/// printed.
+pub(super) async fn print_result(
+    client: &NodeClient,
+    batch: &BatchDetail,
+    scope: Scope,
+) -> Result<BatchDetail> {
+    let campaign = match scope {
+        Scope::Retries => merged(client, batch).await?,
+        Scope::Alone | Scope::Attempts => None,
+    };
+    let Some(campaign) = campaign else {
         output::print(&screen::text(batch))?;
         return Ok(batch.clone());
     };
@@ -59,21 +91,33 @@ pub(super) async fn print_result(client: &NodeClient, batch: &BatchDetail) -> Re
     Ok(campaign.batch)
 }
 
-/// For a person, an ended batch stands for the retry of its campaign that has not ended.
-pub(super) async fn to_follow(client: &NodeClient, id: u64, json: bool) -> Result<u64> {
-    if !is_for_person(json) {
-        return Ok(id);
-    }
-    let batch = super::progress::read(client, id).await?.data;
+pub(super) async fn follow(
+    client: &NodeClient,
+    campaign: &Campaign,
+    with_attempts: Option<bool>,
+    json: bool,
+) -> Result<()> {
+    ensure!(
+        with_attempts != Some(true),
+        UsageError("--follow cannot include the follow-ups: leave out --with-attempts".to_owned())
+    );
+    let scope = Scope::of(campaign, with_attempts, json);
+    let id = match scope {
+        Scope::Alone => campaign.first,
+        Scope::Retries => open_attempt(client, campaign.current()?).await?,
+        Scope::Attempts => campaign.current()?,
+    };
+    progress::follow(client, id, scope, json).await
+}
+
+/// A batch that has ended stands for the retry of its campaign that has not ended.
+async fn open_attempt(client: &NodeClient, id: u64) -> Result<u64> {
+    let batch = progress::read(client, id).await?.data;
     if batch.batch.ended_at.is_none() {
         return Ok(id);
     }
     let campaign = merged(client, &batch).await?;
     Ok(campaign.and_then(|all| all.open_retry_id).unwrap_or(id))
-}
-
-pub(super) fn is_for_person(json: bool) -> bool {
-    !json && output::is_terminal()
 }
 
 /// An API key finds no campaign if it may not use all its numbers.
@@ -122,7 +166,7 @@ pub(super) async fn control(
 
 /// Returns `None` if the batch is shown with its own figures.
 async fn merged(client: &NodeClient, batch: &BatchDetail) -> Result<Option<CampaignDetail>> {
-    if !output::is_terminal() || (batch.retries.is_empty() && batch.batch.retry_of.is_none()) {
+    if batch.retries.is_empty() && batch.batch.retry_of.is_none() {
         return Ok(None);
     }
     let found = if_found(client.call(GetCampaign::call(batch.batch.id)).await)?;

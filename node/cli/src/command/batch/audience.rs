@@ -4,9 +4,7 @@
 use anyhow::Result;
 use clap::Args;
 use tokio::time::Instant;
-use zajil_contract::batches::{
-    AddBatchAudience, Audience, BatchDetail, BatchSummary, EarlierRows, GetBatch,
-};
+use zajil_contract::batches::{AddBatchAudience, Audience, BatchDetail, EarlierRows, GetBatch};
 use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
 
@@ -94,18 +92,6 @@ impl AudienceOptions {
     pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
         let rows = self.rows(client, &self.exclude_batch).await?;
         fields(client, &self.exclude_group, rows).await
-    }
-
-    pub(super) const fn excludes(&self) -> bool {
-        !self.exclude_group.is_empty() || !self.exclude_batch.is_empty()
-    }
-
-    /// Refuses a batch whose node has ignored the mode or the limit.
-    pub(super) fn ensure_applied(&self, batch: &BatchSummary) -> Result<()> {
-        if self.audience_mode.is_some() || self.max_people.is_some() {
-            super::start::ensure_new_node(batch)?;
-        }
-        Ok(())
     }
 
     /// Returns a name for the batch, after its first source.

@@ -1,4 +1,4 @@
-//! `zajil campaign list`: campaigns with their retries on a terminal, and each batch elsewhere.
+//! `zajil campaign list`: campaigns with their retries, or each batch as JSON.
 
 use anyhow::Result;
 use zajil_contract::batches::{BatchSummary, GetBatch, ListBatches};
@@ -14,7 +14,7 @@ use crate::output::{self, Column, columns, shown, shown_time};
 /// One page of the API.
 const LISTED: usize = 50;
 
-/// Number of batches whose counts a pipe gets. Each takes a request from the quota of a key.
+/// Number of batches whose counts [`batches`] reads. Each takes a request from the quota of a key.
 const COUNTED: usize = 10;
 
 /// Requests that one search may take from the quota of a key. Each looks at 1,000 batches.
@@ -27,41 +27,30 @@ const COLUMNS: &[Column<Listed>] = columns! { |row|
         Some(retry) => format!("retry {}", state(retry)),
         None => state(&row.batch),
     },
-    "sealed" => row.batch.sealed,
     "created" => shown_time(row.batch.created_at),
-    "rows" => row.taken,
     "messages" => row.counts,
 };
 
 struct Listed {
     batch: BatchSummary,
     open_retry: Option<BatchSummary>,
-    taken: Option<u64>,
     counts: Option<Counts>,
 }
 
 pub(super) async fn run(client: &NodeClient, search: Option<&str>, json: bool) -> Result<()> {
-    let is_for_person = !json && output::is_terminal();
     let rows = match search {
-        Some(text) => found(client, text, is_for_person).await?,
+        Some(text) => found(client, text, !json).await?,
         None if json => {
             let batches = client.list(ListBatches::call(), LISTED).await?;
             return output::print_json(&batches.json());
         }
-        None if is_for_person => campaigns(client).await?,
-        None => batches(client).await?,
+        None => campaigns(client).await?,
     };
     if json {
         let batches = Vec::from_iter(rows.iter().map(|row| &row.batch));
         return output::print_json(&serde_json::to_value(batches)?);
     }
     let mut columns = COLUMNS.to_vec();
-    if !is_for_person {
-        columns.push(("phase", |row| shown(&row.batch.phase)));
-        return output::print(&output::table(&rows, &columns));
-    }
-    // The column `messages` has the same sum, and `rows` means the whole list elsewhere.
-    columns.retain(|(title, _)| !["sealed", "rows"].contains(title));
     if rows.iter().any(|row| !note(row).is_empty()) {
         columns.push(("note", note));
     }
@@ -110,22 +99,21 @@ fn listed(campaign: CountedBatch) -> Listed {
         counts: Some(campaign.shown_counts()),
         batch: campaign.batch,
         open_retry: campaign.open_retry,
-        taken: None,
     }
 }
 
+/// Lists each batch by itself, for an API key that may not read the overview of campaigns.
 async fn batches(client: &NodeClient) -> Result<Vec<Listed>> {
     let mut batches = client.list(ListBatches::call(), LISTED).await?.data;
     batches.retain(|batch| batch.replaced_by.is_none());
     let mut rows = Vec::from_iter(batches.into_iter().map(|batch| Listed {
         batch,
         open_retry: None,
-        taken: None,
         counts: None,
     }));
     for row in rows.iter_mut().take(COUNTED) {
         if let Ok(reply) = client.call(GetBatch::call(row.batch.id)).await {
-            (row.taken, row.counts) = (Some(reply.data.taken), Some(reply.data.shown_counts()));
+            row.counts = Some(reply.data.shown_counts());
             row.batch = reply.data.batch;
         }
     }

@@ -51,7 +51,7 @@ const LIST: &[Column<Preview>] = columns! { |preview|
     "capped" => preview.capped,
     "done by" => shown_time(preview.eta),
     "would expire" => preview.expiring,
-    "stop buttons" => stop_buttons::describe(preview.stop_buttons.as_deref()),
+    "opt-out buttons" => stop_buttons::describe(preview.stop_buttons.as_deref()),
 };
 
 /// Prints the preview of the list or the audience. The node stores nothing.
@@ -201,12 +201,12 @@ mod tests {
     #[test]
     fn preview_shows_messages_and_refusals() {
         let message = sample(json!({"row": 0, "recipient": "+966501234567", "text": "Hi Sara"}));
-        let refused =
-            sample(json!({"row": 1, "line": 3, "errors": {"recipient": ["It is too short."]}}));
+        let refused = json!({"row": 1, "line": 3, "errors": {"recipient": ["It is too short."]}});
+        let counted = sample(json!({"rows": 1, "first": refused}));
 
         let expected = "\nTo +966501234567:\nHi Sara\n\nRows that would be refused:\n  \
                         It is too short.\n    line 3\n";
-        assert_eq!(rows(&[message], Refusals::of(&[], &[refused])), expected);
+        assert_eq!(rows(&[message], Refusals::of(&[counted], &[])), expected);
     }
 
     #[test]

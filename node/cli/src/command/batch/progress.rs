@@ -13,7 +13,8 @@ use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 use zajil_node_host::signals::EXIT_AT_ONCE;
 
-use super::{attempts, screen};
+use super::attempts::{self, Scope};
+use super::screen;
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::unsettled;
 use crate::output::{self, shown, shown_time};
@@ -33,19 +34,19 @@ const AFTER_END: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// Also if the batch was paused automatically, has not started, or if all its messages have failed.
-pub(super) async fn follow(client: &NodeClient, id: u64, json: bool) -> Result<()> {
+pub(super) async fn follow(client: &NodeClient, id: u64, scope: Scope, json: bool) -> Result<()> {
     tokio::select! {
-            ended = watch(client, id, json) => ended,
-            Ok(()) = tokio::signal::ctrl_c() => {
-                eprintln!("\nCampaign {id} continues to send.");
-    eprintln!("  To pause it: zajil campaign pause {id}");
-                eprintln!("  To follow it: zajil campaign show {id} --follow");
-                std::process::exit(EXIT_AT_ONCE)
-            }
+        ended = watch(client, id, scope, json) => ended,
+        Ok(()) = tokio::signal::ctrl_c() => {
+            eprintln!("\nCampaign {id} continues to send.");
+            eprintln!("  To pause it: zajil campaign pause {id}");
+            eprintln!("  To follow it: zajil campaign show {id} --follow");
+            std::process::exit(EXIT_AT_ONCE)
         }
+    }
 }
 
-async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
+async fn watch(client: &NodeClient, id: u64, scope: Scope, json: bool) -> Result<()> {
     let mut progress = Progress::new(Some(0), "messages settled");
     let (began, mut was_early) = (Instant::now(), false);
     let follow = format!("zajil campaign show {id} --follow");
@@ -76,7 +77,7 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
         output::print_reply(&reply, json, screen::text)?;
         reply.data.clone()
     } else {
-        attempts::print_result(client, &reply.data).await?
+        attempts::print_result(client, &reply.data, scope).await?
     };
     ensure!(
         screen::own_pause(&reply.data).is_none(),

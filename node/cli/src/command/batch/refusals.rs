@@ -41,16 +41,15 @@ impl Refusals {
             // A row with several causes is counted under one of them, and is an example only there.
             let place = place(row);
             let is_named = self.0.iter().any(|group| group.examples.contains(&place));
-            if is_named && !counted.is_empty() {
+            if is_named {
                 continue;
             }
             let is_known = |cause: &&Cause| {
                 let group = self.position(Some(cause)).map(|at| &self.0[at]);
-                group.is_some_and(|group| counted.is_empty() || group.lacks_examples())
+                group.is_some_and(Group::lacks_examples)
             };
             let cause = row.causes.iter().find(is_known).or(row.causes.first());
-            // A node of version 0.4 does not count, so only the rows that it names are known.
-            self.count(row, cause, u64::from(counted.is_empty()));
+            self.count(row, cause, 0);
         }
     }
 

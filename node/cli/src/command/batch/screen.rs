@@ -18,7 +18,7 @@ const COLUMNS: &[Column<BatchDetail>] = columns! { |detail|
     "name" => detail.batch.name,
     "retry of" => detail.batch.retry_of,
     "retries" => detail.retries,
-    "first batch" => detail.first_batch,
+    "first campaign" => detail.first_batch,
     "attempts" => detail.attempts,
     "state" => detail.batch.state,
     "phase" => phase(&detail.batch),
@@ -91,9 +91,7 @@ pub(super) fn text_with_note(detail: &BatchDetail, note: Option<String>) -> Stri
     let batch = &detail.batch;
     let instance = only_instance(batch);
     let mut fields = output::fields(detail, COLUMNS);
-    if output::is_terminal() {
-        fields.retain(|field| matters(detail, field));
-    }
+    fields.retain(|field| matters(detail, field));
     let mut paragraphs = vec![output::aligned(&fields)];
     paragraphs.extend(delays(detail));
     if let rows @ 1.. = detail.held_back {
@@ -172,14 +170,14 @@ fn only_instance(batch: &BatchSummary) -> Option<&str> {
     }
 }
 
-/// Whether a line tells a person something. A pipe gets all lines, because scripts search for them.
+/// Whether a line tells the reader something. `--json` has all fields.
 fn matters(detail: &BatchDetail, (title, value): &Field) -> bool {
     match *title {
         "sealed" => awaits_rows(&detail.batch),
         "rate now" => detail.batch.state == BatchState::Running,
         "duplicates" | "suppressed" | "refused" => value != "0",
         "attempts" => detail.attempts != detail.retries,
-        "first batch" => detail.first_batch != detail.batch.retry_of,
+        "first campaign" => detail.first_batch != detail.batch.retry_of,
         _ => true,
     }
 }

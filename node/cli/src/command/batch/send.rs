@@ -16,6 +16,7 @@ use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::route::Fields;
 use zajil_contract::words::{BatchState, Duplicates};
 
+use super::attempts::Scope;
 use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
 use super::translations::{Files, TranslationOptions};
@@ -64,7 +65,7 @@ pub struct SendArgs {
     pub instance: Vec<String>,
     /// Message text, or `-` for standard input. `{{column}}` inserts the value from the recipient's
     /// row.
-    #[arg(long, conflicts_with_all = ["template", "channel_template"])]
+    #[arg(long, conflicts_with = "template")]
     pub content: Option<String>,
     /// File to send to all recipients: a path, `-` for standard input, the id of an uploaded file,
     /// or a URL. The text becomes the file's caption. With a template, the file goes into the
@@ -79,15 +80,15 @@ pub struct SendArgs {
     pub template: TemplateChoice,
     /// Language of the template, such as en_US. Required if the template exists in several
     /// languages.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     pub language: Option<String>,
     /// Column that chooses the template's translation for each row, with values such as ar, Arabic
     /// or en-GB. Rows without a translation get --language.
-    #[arg(long, value_name = "COLUMN", requires = "any_template")]
+    #[arg(long, value_name = "COLUMN", requires = "template")]
     pub language_column: Option<String>,
     /// Value for a variable of the template, such as 1=Monday, or 1={{name}} to use a column of the
     /// list. Can be repeated.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
     /// Values and files of the other languages.
@@ -95,11 +96,11 @@ pub struct SendArgs {
     pub translations: TranslationOptions,
     /// JSON file with the template's parameters in Meta's format, for example for the cards of a
     /// carousel. Its strings can contain {{column}}.
-    #[arg(long, value_name = "FILE", requires = "any_template", conflicts_with = "parameters", value_parser = input::named_json_file())]
+    #[arg(long, value_name = "FILE", requires = "template", conflicts_with = "parameters", value_parser = input::named_json_file())]
     pub components: Option<Value>,
     /// Replace line breaks in the list's cells with spaces. Meta does not allow line breaks in the
     /// parameters of a template.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     pub replace_line_breaks: bool,
     /// Country to assume for phone numbers without a country code, such as SA [default: the
     /// account's country].
@@ -152,7 +153,7 @@ pub struct SendArgs {
     #[arg(long, short)]
     pub yes: bool,
     /// Continue the interrupted upload of this campaign.
-    #[arg(long, value_name = "NAME|ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "only", "date_order", "audience_mode", "max_people"])]
+    #[arg(long, value_name = "NAME|ID", conflicts_with_all = ["instance", "content", "media", "template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "only", "date_order", "audience_mode", "max_people"])]
     pub resume: Option<String>,
     /// Show how Zajil reads the file and what it would send, without sending anything.
     #[arg(long, conflicts_with = "resume")]
@@ -242,7 +243,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     if args.no_follow || reply.data.batch.state == BatchState::Draft {
         return output::print_reply(&reply, json, screen::text);
     }
-    progress::follow(client, id, json).await
+    progress::follow(client, id, Scope::Retries, json).await
 }
 
 /// Creates the batch unless it exists, and adds its rows. Also returns the request that created it,
@@ -423,20 +424,7 @@ async fn create(
     let created = client.call(CreateBatch::call(body)).await;
     let created = created.map_err(|error| explain_instances(error, "instances"))?;
     let id = created.data.batch.id;
-    args.audience.ensure_applied(&created.data.batch)?;
     output::warnings(&created);
-    if args.audience.excludes() {
-        // A command does not check the version of its node, and one before 0.4 ignores the field.
-        ensure!(
-            created.data.batch.exclude.is_some(),
-            "this node cannot exclude people: upgrade it, and cancel the empty campaign {id}"
-        );
-    }
-    // A node before 0.5 ignores the field.
-    ensure!(
-        created.data.batch.only.len() == args.filter.only.len(),
-        "this node does not know --only: upgrade it, and cancel the empty campaign {id}"
-    );
     if created.data.batch.audience.is_some() {
         eprintln!("created campaign {id}");
         client

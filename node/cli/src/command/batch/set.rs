@@ -24,7 +24,7 @@ use crate::{input, output};
 
 /// Options of `zajil campaign update`.
 #[derive(Args, Debug)]
-#[command(group(ArgGroup::new("text").args(["content", "template", "channel_template"])))]
+#[command(group(ArgGroup::new("text").args(["content", "template"])))]
 pub struct SetArgs {
     /// Name or id of the campaign.
     pub campaign: String,
@@ -39,26 +39,26 @@ pub struct SetArgs {
     pub template: TemplateChoice,
     /// Language of the template, such as en_US. Required if the template exists in several
     /// languages.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     pub language: Option<String>,
     /// Column that chooses the template's translation for each row, with values such as ar, Arabic
     /// or en-GB. Rows without a translation get --language.
-    #[arg(long, value_name = "COLUMN", requires = "any_template")]
+    #[arg(long, value_name = "COLUMN", requires = "template")]
     pub language_column: Option<String>,
     /// Value for a variable of the template, such as 1={{name}}. Repeat the option for every
     /// variable.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
     /// Values and files of the other languages.
     #[command(flatten)]
     pub translations: TranslationOptions,
     /// JSON file with the parameters in Meta's format, instead of --parameter.
-    #[arg(long, value_name = "FILE", requires = "any_template", value_parser = input::named_json_file())]
+    #[arg(long, value_name = "FILE", requires = "template", value_parser = input::named_json_file())]
     pub components: Option<Value>,
     /// Replace line breaks in the list's cells with spaces. Meta does not allow line breaks in the
     /// parameters of a template.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     pub replace_line_breaks: bool,
     /// File to send with the new text or template: a path, the id of an uploaded file, or a URL.
     #[arg(long, value_name = "FILE|ID|URL", requires = "text")]

@@ -19,11 +19,13 @@ pub(super) async fn run(
     max_people: Option<u64>,
     json: bool,
 ) -> Result<()> {
-    if max_people.is_some() {
-        ensure_new_node(&client.call(GetBatch::call(id)).await?.data.batch)?;
-    }
     let started = start(client, id, max_people).await?;
-    output::print_reply(&started, json, screen::text)
+    output::print_reply(&started, json, screen::text)?;
+    ensure!(
+        started.data.batch.state != BatchState::Paused,
+        "campaign {id} is paused, and sends nothing"
+    );
+    Ok(())
 }
 
 /// Starts the batch of `zajil campaign send`. If it has too many people, seals it all the same, so
@@ -40,17 +42,6 @@ pub(super) async fn after_upload(client: &NodeClient, id: u64) -> Result<()> {
     Err(error).with_context(|| {
         format!("campaign {id} stays a draft. To start it, run `zajil campaign start {id}`")
     })
-}
-
-/// A command does not check the version of its node, and one of version 0.4 ignores the fields.
-pub(super) fn ensure_new_node(batch: &BatchSummary) -> Result<()> {
-    ensure!(
-        batch.audience_mode.is_some(),
-        "this node knows neither --max-people nor --audience-mode: upgrade it; \
-         campaign {} was not started",
-        batch.id
-    );
-    Ok(())
 }
 
 async fn start(

@@ -27,7 +27,7 @@ pub struct TranslationOptions {
     translation_media: Vec<(String, String)>,
     /// In each language for which you give no file, send the picture or video that was uploaded with
     /// its translation.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     pub use_samples: bool,
 }
 

@@ -1,10 +1,7 @@
 //! `zajil cluster status`: shows the nodes as one of them sees them.
 
 use anyhow::Result;
-use zajil_contract::operations::{
-    AwaitedNodeReport, ClusterReport, CutReport, GetClusterReport, NodeReport,
-};
-use zajil_contract::words::UpgradeWait;
+use zajil_contract::operations::{ClusterReport, CutReport, GetClusterReport, NodeReport};
 use zajil_tasks::boxed;
 
 use super::super::connect;
@@ -21,9 +18,6 @@ const LIST_COLUMNS: &[Column<NodeReport>] = columns! { |node|
     "version" => node.version,
 };
 
-const UPGRADE_UNKNOWN: &str = "this node cannot tell whether an upgrade is complete, because it \
-    runs the previous version or its database is slow; ask again, or ask another node";
-
 #[boxed(?Send)]
 pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
@@ -32,29 +26,8 @@ pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
 }
 
 fn text(cluster: &ClusterReport) -> String {
-    let waits = match &cluster.upgrade_awaits {
-        Some(awaited) => awaited.iter().map(upgrade_note).collect(),
-        None if cluster.moving.is_some() => vec![UPGRADE_UNKNOWN.to_owned()],
-        // A single node.
-        None => Vec::new(),
-    };
-    let lines = notes(cluster).into_iter().chain(waits);
-    let lines: String = lines.map(|line| line + "\n").collect();
+    let lines: String = notes(cluster).into_iter().map(|line| line + "\n").collect();
     output::table(&cluster.nodes, LIST_COLUMNS) + &lines
-}
-
-fn upgrade_note(awaited: &AwaitedNodeReport) -> String {
-    let why = match &awaited.reason {
-        UpgradeWait::OlderVersion => "it runs the previous version".to_owned(),
-        UpgradeWait::Silent => "it does not respond; restore its link, or stop the node".to_owned(),
-        UpgradeWait::Dead => format!(
-            "it is dead, and may return with the previous version; the wait ends at {}, or when \
-             the node starts with this version",
-            shown_time(awaited.until)
-        ),
-        newer @ UpgradeWait::Newer(_) => shown(newer),
-    };
-    format!("the upgrade waits for node {}: {why}", awaited.node)
 }
 
 fn seconds(milliseconds: u64) -> String {
@@ -129,37 +102,6 @@ mod tests {
                 "not ready: the clock is off",
             ]
         );
-    }
-
-    #[test]
-    fn unfinished_upgrade_names_its_nodes_and_the_time() {
-        let awaited = json!([
-            { "node": 1, "reason": "older_version", "until": null },
-            { "node": 2, "reason": "silent", "until": null },
-            { "node": 3, "reason": "dead", "until": "2027-01-15T08:00:00.000000Z" },
-        ]);
-        let cluster =
-            json!({ "store": "cql", "shards": 1_024, "nodes": [], "upgrade_awaits": awaited });
-
-        let text = text(&sample(cluster));
-
-        for expected in [
-            "the upgrade waits for node 1: it runs the previous version\n",
-            "the upgrade waits for node 2: it does not respond;",
-            "the upgrade waits for node 3: it is dead,",
-            "the wait ends at 2027-01-15 08:00:00 UTC (",
-        ] {
-            assert!(text.contains(expected), "{text}");
-        }
-    }
-
-    #[test]
-    fn node_that_cannot_tell_gives_no_all_clear() {
-        let silent = json!({ "store": "cql", "shards": 1_024, "nodes": [], "moving": 0 });
-        let done = output::merged(silent.clone(), json!({ "upgrade_awaits": [] }));
-
-        assert!(text(&sample(silent)).contains(UPGRADE_UNKNOWN));
-        assert!(!text(&sample(done)).contains("upgrade"));
     }
 
     #[test]

@@ -27,10 +27,7 @@ pub(super) async fn run(client: &NodeClient, args: &DeleteArgs, json: bool) -> R
         ensure!(input::confirm(&question)?, "nothing was deleted");
     }
     output::warnings(&client.call(DeleteInstance::call(named)).await?);
-    // Scripts get the released sentence.
-    let is_for_person = !json && output::is_terminal();
-    let kind = if is_for_person { "number" } else { "instance" };
-    output::print_done(&format!("{kind} {named} is deleted"), json)
+    output::print_done(&format!("number {named} is deleted"), json)
 }
 
 fn question(name: &str, waiting: &QueueDepth) -> String {

@@ -20,13 +20,13 @@ const GROUPS: &[Column<Group>] = columns! { |group|
 };
 
 const MEMBERS: &[Column<Participant>] = columns! { |member|
-    "number" => member.phone_number,
+    "phone number" => member.phone_number,
     "hidden id" => member.user_id,
     "admin" => member.admin,
 };
 
 const NUMBERS: &[Column<CheckedNumber>] = columns! { |number|
-    "number" => number.phone_number,
+    "phone number" => number.phone_number,
     "on WhatsApp" => number.exists,
     "hidden id" => number.user_id,
 };

@@ -15,7 +15,7 @@ const COLUMNS: &[Column<InstanceDetail>] = columns! { |instance|
     "ban ends" => shown_time(instance.ban.as_ref().and_then(|ban| ban.until)),
     "ban page" => instance.ban.as_ref().map(|ban| &ban.url),
     "ban notice" => instance.ban.as_ref().map(|ban| &ban.notice),
-    "number" => instance.phone_number,
+    "phone number" => instance.phone_number,
     "first sync" => instance.first_sync.as_ref().map(|sync| {
         let states = format!("settings {}, history {}", sync.settings, sync.history);
         match &sync.remedy {
@@ -56,18 +56,14 @@ const COLUMNS: &[Column<InstanceDetail>] = columns! { |instance|
     "allowed a day" => instance.first_contacts.as_ref().map(|contacts| &contacts.limit),
     "WhatsApp quota" => instance.first_contacts.as_ref().map(|contacts| &contacts.quota),
     "new chats wait" => instance.first_contacts.as_ref().map(|contacts| &contacts.remedy),
-    "webhook" => instance.webhook_url,
+    // Meta posts to this URL. It is not one of the account's webhooks.
+    "callback URL" => instance.webhook_url,
     "created" => shown_time(instance.created_at),
     "not confirmed" => instance.missing,
 };
 
 pub(super) fn text(instance: &InstanceDetail) -> String {
     let mut fields = output::fields(instance, COLUMNS);
-    if output::is_terminal() {
-        // Meta posts to this URL. It is not one of the account's webhooks.
-        let titles = fields.iter_mut().filter(|(title, _)| *title == "webhook");
-        titles.for_each(|(title, _)| *title = "callback URL");
-    }
     let earlier = instance.channel_warnings.iter().flatten().skip(1);
     fields.extend(earlier.map(|warning| ("warning before", shown(&warning.message))));
     output::aligned(&fields)

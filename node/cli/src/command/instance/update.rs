@@ -10,36 +10,36 @@ use crate::command::batch::rules::{OrNone, count_or_none};
 use crate::command::{rate, secrets};
 
 /// Options of `zajil number update`.
-#[derive(Args, Debug, Default)]
+#[derive(Args, Debug)]
 #[command(group(ArgGroup::new("change").required(true).multiple(true)))]
 pub struct UpdateArgs {
     /// Name or id of the number.
     #[arg(value_name = "NAME")]
-    pub(super) instance: String,
+    instance: String,
     /// Maximum number of messages per day, or `none` to remove the cap.
     #[arg(long, group = "change", value_name = "COUNT", value_parser = count_or_none)]
-    pub(super) daily_cap: Option<OrNone<u64>>,
+    daily_cap: Option<OrNone<u64>>,
     /// Time zone of the daily cap, such as Asia/Riyadh. The count starts again at midnight in this
     /// time zone.
     #[arg(long, group = "change", value_name = "ZONE")]
-    pub(super) time_zone: Option<String>,
+    time_zone: Option<String>,
     /// Maximum sending rate, such as 10/s, 12/min or 500/h.
     #[arg(long, group = "change", value_parser = rate::parse)]
-    pub(super) rate: Option<Rate>,
+    rate: Option<Rate>,
     /// Reserve this percentage of the daily limit for single messages, such as login codes, so that
     /// campaigns cannot use it up. The daily limit is how many people Meta lets your business
     /// contact in 24 hours.
     #[arg(long, group = "change", value_name = "0..90")]
-    pub(super) singles_percent: Option<u8>,
+    singles_percent: Option<u8>,
     /// Option of the connection, such as first_contacts_per_day=100. An empty value restores the
     /// default. Can be repeated.
     #[arg(long = "option", group = "change", value_name = "KEY=VALUE", value_parser = pair)]
-    pub(super) options: Vec<(String, String)>,
+    options: Vec<(String, String)>,
     /// Secret to replace, such as the access token. KEY=@FILE reads the value from a file, and
     /// KEY=- from a prompt or standard input. Can be repeated.
     #[arg(long = "secret", group = "change", value_name = "KEY=@FILE")]
     #[arg(value_parser = secrets::pair)]
-    pub(super) secrets: Vec<(String, String)>,
+    secrets: Vec<(String, String)>,
 }
 
 /// Sends only the given fields, because `null` would clear a field.

@@ -17,7 +17,7 @@ const COLUMNS: &[Column<MessageSummary>] = columns! { |message|
     "recipient" => message.recipient_number,
     "type" => message.message_type,
     "status" => message.status,
-    "instance" => message.instance.name,
+    "number" => message.instance.name,
     "created" => shown_time(message.created_at),
     "reason" => message.error.as_ref().map(|error| &error.message),
 };

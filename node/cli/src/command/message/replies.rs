@@ -17,7 +17,7 @@ const COLUMNS: &[Column<Inbound>] = columns! { |reply|
     "written" => shown_time(reply.written_at),
     "from" => reply.sender.phone_number.as_ref().or(reply.sender.user_id.as_ref()),
     "name" => reply.sender.name,
-    "instance" => reply.instance.name,
+    "number" => reply.instance.name,
     "type" => reply.message_type,
     "content" => reply.content,
 };

@@ -28,8 +28,8 @@ pub struct SendArgs {
     /// Phone number of the recipient, such as +966501234567, or the id of a WhatsApp group.
     recipient: String,
     /// Text of the message, or caption of the file. `-` reads it from standard input.
-    #[arg(required_unless_present_any = ["media", "template", "channel_template"])]
-    #[arg(conflicts_with_all = ["template", "channel_template"])]
+    #[arg(required_unless_present_any = ["media", "template"])]
+    #[arg(conflicts_with = "template")]
     content: Option<String>,
     /// File to send: a path, `-` for standard input, the id of an uploaded file, or a URL. With a
     /// template, the file goes into the template's header.
@@ -47,13 +47,13 @@ pub struct SendArgs {
     template: TemplateChoice,
     /// Language of the template, such as en_US. Required if the template exists in several
     /// languages.
-    #[arg(long, requires = "any_template")]
+    #[arg(long, requires = "template")]
     language: Option<String>,
     /// Value for a variable of the template or saved text, such as 1=Monday. Can be repeated.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template", value_parser = pair)]
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "template", value_parser = pair)]
     parameters: Vec<(String, String)>,
     /// Show a preview of the first link in the text.
-    #[arg(long, conflicts_with_all = ["media", "channel_template"])]
+    #[arg(long, conflicts_with = "media")]
     link_preview: bool,
     /// Give the message high priority, so that it is sent before waiting messages of normal
     /// priority. Use this for urgent messages such as login codes.

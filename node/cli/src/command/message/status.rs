@@ -59,10 +59,7 @@ fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
         ("message", shown(&message.message_id)),
         ("status", shown(&message.status)),
         ("recipient", shown(&message.recipient)),
-        (
-            "instance",
-            shown(&detail.map(|detail| &detail.instance.name)),
-        ),
+        ("number", shown(&detail.map(|detail| &detail.instance.name))),
         ("template", shown(&template)),
         ("campaign", shown(&detail.map(|detail| detail.batch_id))),
         ("accepted", shown_time(message.created_at)),

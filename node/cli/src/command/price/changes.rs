@@ -14,21 +14,16 @@ use crate::output;
 type Body = Fields<AccountSettingsChange>;
 
 /// A price with the amount `none` ends.
-pub(in crate::command) struct PriceChanges<'a> {
+pub(super) struct PriceChanges<'a> {
     pub prices: &'a [Price],
     pub currency: Option<&'a str>,
     pub first_day: Option<&'a str>,
 }
 
 impl PriceChanges<'_> {
-    /// `others` returns the other changes of the account that each request carries.
-    pub(in crate::command) async fn apply(
-        &self,
-        client: &NodeClient,
-        others: &dyn Fn() -> Body,
-    ) -> Result<()> {
+    pub(super) async fn apply(&self, client: &NodeClient) -> Result<()> {
         let settings = client.call(GetAccount::call()).await?.data;
-        for body in self.bodies(settings, others)? {
+        for body in self.bodies(settings)? {
             output::warnings(&client.call(UpdateAccount::call(body)).await?);
         }
         Ok(())
@@ -36,12 +31,10 @@ impl PriceChanges<'_> {
 
     /// A whole list with a first day would move all its prices to that day. So with a first day,
     /// each price has a request of its own, unless these are the first ones.
-    fn bodies(
-        &self,
-        settings: AccountSettings,
-        others: &dyn Fn() -> Body,
-    ) -> Result<Vec<Body>, UsageError> {
-        let body = || others().given(self.first_day, |body, day| body.prices_from(day));
+    fn bodies(&self, settings: AccountSettings) -> Result<Vec<Body>, UsageError> {
+        let body = || {
+            AccountSettingsChange::fields().given(self.first_day, |body, day| body.prices_from(day))
+        };
         let kept = currency_on(&settings, self.first_day.unwrap_or_default());
         if self.first_day.is_none() || kept.is_none() {
             return Ok(vec![body().prices(self.beside(settings.prices)?)]);

@@ -19,7 +19,7 @@ const COLUMNS: &[Column<DutyReport>] = columns! { |duty|
     },
 };
 
-/// Returns nothing for a node of 0.4, which does not report its duties.
+/// Returns nothing if there is no duty to show.
 pub(super) fn table(duties: &[DutyReport]) -> String {
     if duties.is_empty() {
         return String::new();
@@ -48,7 +48,6 @@ pub(super) fn problems(duty: &DutyReport) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use zajil_contract::operations::Readiness;
 
     use super::*;
     use crate::command::sample;
@@ -81,12 +80,5 @@ mod tests {
             "downloads has set aside damaged rows: 1, most recently message 7 of shard 7. Ask again.",
         ];
         assert_eq!(problems(&downloads(200, &damaged)), expected);
-    }
-
-    #[test]
-    fn node_of_0_4_has_no_table() {
-        let readiness: Readiness = sample(json!({ "ready": true, "checks": {}, "durability": "" }));
-
-        assert_eq!(table(&readiness.duties), "");
     }
 }

@@ -7,13 +7,13 @@ use crate::output::{self, Column, columns, pace, shown_time};
 const SUMMARY: &[Column<Overview>] = columns! { |overview|
     "ready" => if overview.ready { "yes" } else { "no" },
     "nodes" => overview.nodes,
-    "instances" => overview.sessions,
+    "numbers" => overview.sessions,
     "waiting" => overview.waiting,
     "today" => overview.today,
 };
 
 const INSTANCES: &[Column<InstanceLine>] = columns! { |line|
-    "instance" => line.name,
+    "number" => line.name,
     "session" => line.session,
     "waiting" => line.waiting,
     "in flight" => line.in_flight,

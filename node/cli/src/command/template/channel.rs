@@ -30,7 +30,7 @@ pub(super) const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = columns! { |te
     "category" => template.category,
     "status" => template.status,
     "parameters" => template.parameters,
-    "instance" => template.instance.name,
+    "number" => template.instance.name,
     "quality" => template.quality,
     "rejected for" => template.rejection_reason,
 };
@@ -105,8 +105,8 @@ pub(super) async fn create(
     let name = &created.data.name;
     if name.parse::<u64>().is_ok() {
         output::warning(&format!(
-            "commands take {name} for the id of a saved text. Send this template with \
-             --channel-template {name}, or create it again with a letter in its name"
+            "commands take {name} for the id of a saved text. To send this template with a \
+             command, create it again with a letter in its name"
         ));
     }
     print(&created, json)
@@ -256,7 +256,7 @@ fn text(template: &ListedChannelTemplate) -> String {
     let buttons = Vec::from_iter(parts.buttons().map(describe_button));
     fields.push(("buttons", shown(&buttons.join(" | "))));
     fields.push((
-        "stop buttons",
+        "opt-out buttons",
         stop_buttons::describe(template.stop_buttons.as_deref()),
     ));
     let max_price = |amount| format!("{amount} for 1,000 deliveries, in cents or the like");

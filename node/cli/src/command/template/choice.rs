@@ -5,25 +5,19 @@ use clap::Args;
 
 use crate::exit::UsageError;
 
-/// Other options refer to both spellings by the id of the group.
 #[derive(Args, Debug)]
-#[group(id = "any_template", multiple = false)]
 pub struct TemplateChoice {
     /// Name of a template that Meta has approved. A value with only digits is the id of a saved
     /// text.
     #[arg(long, value_name = "NAME|ID")]
     template: Option<String>,
-    /// Released scripts name the template with this option. It also takes a name of only digits.
-    #[arg(long, value_name = "NAME", hide = true)]
-    channel_template: Option<String>,
 }
 
 impl TemplateChoice {
     /// Returns the name of Meta's template, if one was chosen.
     pub fn name(&self) -> Option<&str> {
         let name = self.template.as_deref();
-        let name = name.filter(|_| self.saved_text().is_none());
-        name.or(self.channel_template.as_deref())
+        name.filter(|_| self.saved_text().is_none())
     }
 
     /// Returns the id of the saved text, if one was chosen.

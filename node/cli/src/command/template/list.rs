@@ -23,38 +23,21 @@ pub struct ListArgs {
     #[arg(long)]
     meta: bool,
     /// Show only the saved texts.
-    #[arg(long, conflicts_with_all = ["instance", "meta", "sync"])]
+    #[arg(long, conflicts_with_all = ["instance", "meta"])]
     saved: bool,
     /// Maximum number of saved texts.
     #[arg(long, default_value_t = 50, value_parser = at_least_one())]
     limit: u32,
-    /// The same as `zajil template sync`.
-    #[arg(long, hide = true)]
-    sync: bool,
-}
-
-impl ListArgs {
-    /// The subcommand `channel` takes its options before or after the word `list`.
-    pub(super) fn of_meta(mut self, inner: Option<Self>) -> Self {
-        if let Some(inner) = inner {
-            self.instance = inner.instance.or(self.instance);
-            self.sync |= inner.sync;
-        }
-        Self { meta: true, ..self }
-    }
 }
 
 pub(super) async fn run(client: &NodeClient, args: ListArgs, json: bool) -> Result<()> {
-    if args.sync {
-        return sync(client, args.instance, json).await;
-    }
     if args.meta || args.instance.is_some() {
         return stored(client, args.instance, json).await;
     }
     if args.saved {
         return saved::list(client, args.limit, json).await;
     }
-    if json || !output::is_terminal() {
+    if json {
         saved::list(client, args.limit, json).await?;
         eprintln!("These are the saved texts (--saved). For Meta's templates, add --meta.");
         return Ok(());

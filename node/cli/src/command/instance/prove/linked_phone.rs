@@ -32,7 +32,7 @@ impl Session<'_> {
             };
             match (sync.settings, sync.history) {
                 (Done, Done) => return Ok(()),
-                (Done, Unknown) => return not_tried("version 0.3 has paired the phone"),
+                (Done, Unknown) => return not_tried("the pairing left no record of the history"),
                 (Waiting | Failing, _) | (_, Waiting | Failing) if has_time => {}
                 _ => return differs(sync.remedy.unwrap_or_default()),
             }

@@ -9,9 +9,9 @@ use tokio::sync::Mutex;
 use crate::program;
 use crate::test_run::setting;
 
-pub const VERSION: &str = "0.7";
+pub const VERSION: &str = "0.8";
 
-const COMMIT: &str = "99e59e8";
+const COMMIT: &str = "d475d8f22";
 
 /// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {

@@ -1,12 +1,12 @@
 //! What the released versions offer and store, as files that these versions wrote.
 //!
-//! `tests/released/VERSION` lists the interfaces of a version, and `tests/data/VERSION` has its
-//! data. So no test needs an old program, except those of upgrades.
+//! `tests/released` lists the interfaces of the last release, and `tests/data/VERSION` has the data
+//! of every release. So no test needs an old program, except those of upgrades.
 //!
-//! To add a version, name it in [`VERSIONS`] and in [`previous_version`](crate::previous_version).
-//! List its new command lines and settings. Copy the scripts of its predecessor, and add to them.
-//! Then run the ignored tests `manual_write_…` of the scenarios `released_…`, with the program of
-//! that version in `ZAJIL_TEST_PREVIOUS`. Check that `responses.ndjson` shows the new values.
+//! After a release, name it in [`previous_version`](crate::previous_version). Rename the folder of
+//! the interfaces, and add its new command lines and settings. Copy the scripts of its predecessor,
+//! and add to them. Then run the ignored tests `manual_write_…` of the scenarios `released_…`, with
+//! its program in `ZAJIL_TEST_PREVIOUS`. Check that `responses.ndjson` shows the new values.
 //!
 //! Remove from `metrics.txt` what not every node has: the metrics `process_alloc…` of test builds,
 //! and the labels of `zajil_instance_oldest_age_seconds`, which appear only while a message waits.
@@ -17,17 +17,11 @@ use anyhow::{Context, Result};
 
 pub mod data;
 mod deleted_number;
+pub mod interface;
 pub mod meta_format;
 mod responses;
 mod script;
 mod waiting;
-
-pub const VERSIONS: [&str; 7] = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"];
-
-/// Returns the folder with the interfaces of a version.
-pub fn interface_folder(version: &str) -> PathBuf {
-    tests_folder().join("released").join(version)
-}
 
 /// Returns the folder with the data that a version stored.
 pub fn data_folder(version: &str) -> PathBuf {

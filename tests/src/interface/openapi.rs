@@ -13,7 +13,6 @@ pub struct Api {
 
 impl Api {
     pub fn read(document: &Value) -> Self {
-        let document = with_former_names(document);
         let schemas = &document["components"]["schemas"];
         let mut requests = Reader::new(schemas);
         let mut responses = Reader::new(schemas);
@@ -35,18 +34,6 @@ impl Api {
             responses: responses.interface,
         }
     }
-}
-
-/// Gives each renamed schema the name that the released clients have for it.
-fn with_former_names(document: &Value) -> Value {
-    let mut json = document.to_string();
-    for (name, schema) in members(&document["components"]["schemas"]) {
-        if let Some(former) = schema["x-former-name"].as_str() {
-            json = json.replace(&format!("\"{name}\":"), &format!("\"{former}\":"));
-            json = json.replace(&format!("/{name}\""), &format!("/{former}\""));
-        }
-    }
-    serde_json::from_str(&json).expect("only names have changed")
 }
 
 struct Reader<'d> {

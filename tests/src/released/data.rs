@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `fill.txt` | requests that store every kind of row |
 //! | `backup`, `export`, `secrets.key` | what the version stored for them |
+//! | `folder.tar.gz` | its whole data folder |
+//! | `tables.cql` | a keyspace into which the version has imported its export |
 //! | `names.json` | ids and secrets in its responses |
 //! | `read_lasting.txt` | requests that read the rows which do not age |
 //! | `read.txt` | requests that read all other rows |
@@ -11,12 +13,14 @@
 //! | `next_day.txt` | requests that send a stored campaign a day later, and read the bills of both days |
 //! | `report.txt` | the request for the report of the month, which the version itself lacks |
 //! | `responses.ndjson` | the responses of the version |
+//! | `folder_responses.ndjson` | its responses with the data folder, where nothing waits for a release |
 //! | `linked_phone/` | the same files for a store with a linked phone, which only a full build opens |
 //! | `linked_phone/folder.tar.gz` | its data folder, because a restore or an import ends the session |
 //! | `blocks/` | an export with a block of the daily limit, which only a node with a database reserves |
 //! | `blocks/written_at` | the Unix time at which that node ran, with the real clock |
 //! | `kept_days/` | an export with the totals of a day whose messages the version has deleted |
 //! | `kept_days/later.txt` | the requests that wait for that deletion |
+//! | `under_way/` | the folder of a node that was killed while campaigns were copied and checked |
 //!
 //! Sessions, idempotency keys, files and waiting messages end within hours or days. So all
 //! processes run with a clock that is set back to the day on which the data was written. A node
@@ -62,11 +66,17 @@ const BLOCKS: &str = "blocks";
 
 const KEPT_DAYS: &str = "kept_days";
 
+const UNDER_WAY: &str = "under_way";
+
 const TIME_FILE: &str = "written_at";
 
 const LASTING: &str = "read_lasting.txt";
 
 const PACKED_FOLDER: &str = "folder.tar.gz";
+
+const RESPONSES: &str = "responses.ndjson";
+
+const FOLDER_RESPONSES: &str = "folder_responses.ndjson";
 
 /// The versions for which the two changes below are excused. Later versions have them already.
 const EXCUSED_VERSIONS: [&str; 3] = ["0.2", "0.3", "0.4"];
@@ -77,6 +87,9 @@ const CORRECTED: &str = r#"/parameters: ["1","button.0"] → ["1"]"#;
 /// An account that has not chosen what words such as "cancel" stop takes today's default.
 const NEW_DEFAULT: &str = r#"/ambiguous_words_stop: "all" → "marketing""#;
 
+/// A field that is gone, and said nothing about stored data.
+const REMOVED: &str = "/upgrading: false → null";
+
 /// Time limit for a node to stop, and for a node with a database to acquire the next shard.
 const NODE_TIMEOUT: Duration = seconds(60);
 
@@ -84,7 +97,11 @@ const NODE_TIMEOUT: Duration = seconds(60);
 #[derive(Debug)]
 pub struct StoredData {
     files: PathBuf,
+    /// Name of the file with the responses of the version.
+    responses: &'static str,
     options: NodeOptions,
+    /// The script with which the Graph API simulator starts.
+    meta_script: Value,
     home: TempDir,
     /// Address of the test server for linked phones.
     whatsapp: Option<String>,
@@ -98,6 +115,18 @@ impl StoredData {
     /// A temporary folder cannot be created.
     pub fn of(version: &str, program: &'static Program, options: NodeOptions) -> Result<Self> {
         Self::at(WRITTEN_AT + READ_AFTER, version, program, options)
+    }
+
+    /// Puts the whole data folder of a version in place, as for the upgrade of a single node.
+    ///
+    /// # Errors
+    /// The version has no such folder, or a temporary folder cannot be created.
+    pub async fn in_folder(version: &str, program: &'static Program) -> Result<Self> {
+        let mut data = Self::of(version, program, NodeOptions::new())?;
+        data.responses = FOLDER_RESPONSES;
+        // No restore holds the numbers back, so they ask for their limit before `read.txt` sets it.
+        data.meta_script = json!({ "limits": { "people_a_day": 250 } });
+        data.unpack().await
     }
 
     /// Prepares to read the data two months after it was written, with a single node.
@@ -155,6 +184,16 @@ impl StoredData {
         let mut data = Self::at(now, version, program, NodeOptions::new())?;
         data.files.push(KEPT_DAYS);
         Ok(data)
+    }
+
+    /// Puts the data folder in place in which campaigns are being copied and checked.
+    ///
+    /// # Errors
+    /// The version has no such folder, or a temporary folder cannot be created.
+    pub async fn with_work_under_way(version: &str) -> Result<Self> {
+        let mut data = Self::of(version, &Program::UnderTest, NodeOptions::new())?;
+        data.files.push(UNDER_WAY);
+        data.unpack().await
     }
 
     /// Selects the data with the linked phone. `whatsapp` is the HTTP URL of its test server.
@@ -233,7 +272,7 @@ impl StoredData {
     /// # Errors
     /// See [`Self::read`]. Or a response differs.
     pub async fn check(self) -> Result<()> {
-        let released = read_text(&self.files.join("responses.ndjson"))?;
+        let released = read_text(&self.files.join(self.responses))?;
         let version = self.version.clone();
         let responses = self.read().await?;
         let is_complete = released.lines().count() == responses.len();
@@ -248,7 +287,7 @@ impl StoredData {
     pub async fn check_lasting(mut self) -> Result<()> {
         let options = self.options.run_as(Program::UnderTest);
         self.options = options.with("storage.retention", "3650d");
-        let released = read_text(&self.files.join("responses.ndjson"))?;
+        let released = read_text(&self.files.join(self.responses))?;
         let version = self.version.clone();
         compare(&released, &self.read_with(&[LASTING]).await?, &version)
     }
@@ -278,7 +317,9 @@ impl StoredData {
         let seconds = now - wall_micros() / 1_000_000;
         Ok(Self {
             files: data_folder(version),
+            responses: RESPONSES,
             options: options.run_as(Program::Shifted { of, seconds }),
+            meta_script: json!({}),
             home: temp_folder()?,
             whatsapp: None,
             version: version.to_owned(),
@@ -305,10 +346,20 @@ impl StoredData {
     }
 
     /// Runs scripts on a node that stops afterwards. Returns the responses and all names.
-    async fn run(&self, scripts: &[&str], mut names: Names) -> Result<(Vec<Value>, Names)> {
+    async fn run(&self, scripts: &[&str], names: Names) -> Result<(Vec<Value>, Names)> {
+        let stop = async |node: &mut Node| node.stop(NODE_TIMEOUT).await.map(drop);
+        self.run_and_end(scripts, names, stop).await
+    }
+
+    async fn run_and_end(
+        &self,
+        scripts: &[&str],
+        mut names: Names,
+        end: impl AsyncFnOnce(&mut Node) -> Result<()>,
+    ) -> Result<(Vec<Value>, Names)> {
         let (home, options) = (self.home.path(), self.options.clone());
         let mut cloud_api =
-            CloudApi::start_as(options.program, home, &json!({}), CloudApi::NUMBERS).await?;
+            CloudApi::start_as(options.program, home, &self.meta_script, CloudApi::NUMBERS).await?;
         if scripts.contains(&LASTING) {
             // A new simulator has paused no template, so a read of them would end the stored hold.
             let setup = json!({ "is_call_limit_reached": true });
@@ -337,7 +388,7 @@ impl StoredData {
             responses.extend(runner.run(&read_text(&self.files.join(script))?).await?);
         }
         let names = runner.names;
-        node.stop(NODE_TIMEOUT).await?;
+        end(&mut node).await?;
         Ok((responses, names))
     }
 }
@@ -347,13 +398,16 @@ fn compare(released: &str, responses: &[Value], version: &str) -> Result<()> {
     for (released, today) in released.lines().zip(responses) {
         let request = format!("{} ", today["request"]);
         let mut released = serde_json::from_str(released)?;
-        waiting::leave_out(&mut released);
+        if waiting::VERSIONS.contains(&version) {
+            waiting::leave_out(&mut released);
+        }
         let mut today = today.clone();
         if deleted_number::VERSIONS.contains(&version) {
             deleted_number::leave_out(&mut today);
         }
         changes.extend(differences(&request, &released, &today));
     }
+    changes.retain(|change| !change.ends_with(REMOVED));
     if EXCUSED_VERSIONS.contains(&version) {
         changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
     }
@@ -368,12 +422,10 @@ fn copy_secret(from: &Path, to: &Path) -> Result<()> {
     Ok(fs::set_permissions(to, fs::Permissions::from_mode(0o600))?)
 }
 
-/// The tables of versions up to 0.5 have singles, which the node first opens and then merges.
 async fn await_all_shards(node: &Node) {
-    await_with_progress("all owned and merged", NODE_TIMEOUT, async || {
-        let singles = node.metric("zajil_shards_ungrouped").await;
+    await_with_progress("all owned", NODE_TIMEOUT, async || {
         match node.metric("zajil_shards_owned").await {
-            Some(owned) if (owned as u64) < SHARDS || singles > Some(0.0) => Err((owned, singles)),
+            Some(owned) if (owned as u64) < SHARDS => Err(owned),
             _ => Ok(()),
         }
     })

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `json DOCUMENT` | the body; it may go on in further lines that are indented deeper |
 //! | `csv "TEXT"`, `file "TEXT"`, `form "TEXT"` | the body, as a JSON string |
+//! | `people COUNT` | the body: a CSV file with this many phone numbers and names |
 //! | `header NAME VALUE` | a header |
 //! | `await POINTER JSON` | repeat the request until the response has this value |
 //! | `keep NAME POINTER` | from now on, `$NAME` stands for this value of the response |
@@ -27,6 +28,7 @@ use serde_json::{Value, json};
 
 use super::read_text;
 use super::responses::VARIES;
+use crate::batches::RecipientFile;
 use crate::clock::Stopwatch;
 use crate::cloud_api::CloudApi;
 use crate::http::{Http, RequestOptions, Response};
@@ -209,6 +211,10 @@ impl<'a> Step<'a> {
             "csv" => self.options.body = Some(("text/csv", text()?.into())),
             "file" => self.options.body = Some(("application/octet-stream", text()?.into())),
             "form" => self.options.body = Some((FORM_TYPE, text()?.into())),
+            "people" => {
+                let file = RecipientFile::valid(0..rest.parse()?);
+                self.options.body = Some(("text/csv", file.text.into()));
+            }
             "header" => {
                 let (name, value) = first_word(rest)?;
                 self.options.headers.push((name.into(), value.into()));

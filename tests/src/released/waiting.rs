@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+pub(super) const VERSIONS: [&str; 1] = ["0.7"];
+
 const UNSETTLED: [&str; 3] = ["scheduled", "pending", "processing"];
 
 /// Takes the waiting messages out of a response, if it is a report or the usage.

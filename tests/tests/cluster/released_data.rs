@@ -6,7 +6,6 @@
 use anyhow::Result;
 use zajil_tests::cluster::ClusterConfig;
 use zajil_tests::cql::Cql;
-use zajil_tests::node::NodeOptions;
 use zajil_tests::previous_version::VERSION;
 use zajil_tests::program::Program;
 use zajil_tests::released::data::StoredData;
@@ -55,19 +54,17 @@ async fn tables_of_0_7_are_read() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "writes tests/data with the previous version"]
-async fn manual_write_released_data() -> Result<()> {
+async fn tables_of_0_8_are_read() -> Result<()> {
+    check_tables("0.8").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version, after the writer for a single node"]
+async fn manual_write_released_tables() -> Result<()> {
     let cql = Cql::shared("released tables").await;
     let config = ClusterConfig::new(cql, "released tables");
-    let data = |options| StoredData::of(VERSION, &Program::Previous, options);
-    let written = StoredData::empty(VERSION, &Program::Previous, NodeOptions::new())?;
-    written.fill().await?;
-
-    let restored = data(NodeOptions::new())?.restore().await?.read().await?;
-    let imported = data(NodeOptions::new())?.import().await?.read().await?;
-    written.write_responses(vec![restored, imported])?;
-
-    data(config.node_options(1))?.import().await?;
+    let data = StoredData::of(VERSION, &Program::Previous, config.node_options(1))?;
+    data.import().await?;
     let statements = tables::save(&config).await?;
     Ok(std::fs::write(
         data_folder(VERSION).join("tables.cql"),

@@ -1,11 +1,10 @@
-//! Compatibility with released versions: the metrics of a node with a database.
+//! Compatibility with the last release: the metrics of a node with a database.
 
 use anyhow::Result;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::interface::Interface;
-use zajil_tests::previous_version::VERSION;
 use zajil_tests::program::Program;
-use zajil_tests::released::{VERSIONS, interface_folder, read_text};
+use zajil_tests::released::{interface, read_text};
 
 const FILE: &str = "cluster_metrics.txt";
 
@@ -20,13 +19,10 @@ async fn metrics(program: Program) -> Result<Interface> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_metrics_of_released_versions_remain() -> Result<()> {
+async fn cluster_metrics_of_the_last_release_remain() -> Result<()> {
     let today = metrics(Program::UnderTest).await?;
 
-    for version in VERSIONS {
-        let released = Interface::parse(&read_text(&interface_folder(version).join(FILE))?);
-        assert_eq!(released.requests_broken_by(&today), [""; 0], "{version}");
-    }
+    assert_eq!(interface::unintended_breaks(FILE, &today)?, [""; 0]);
     Ok(())
 }
 
@@ -34,9 +30,11 @@ async fn cluster_metrics_of_released_versions_remain() -> Result<()> {
 #[ignore = "writes tests/released with the previous version, after the writer for a single node"]
 async fn manual_write_released_cluster_metrics() -> Result<()> {
     let all = metrics(Program::Previous).await?;
-    let folder = interface_folder(VERSION);
-    let (all, single) = (all.to_string(), read_text(&folder.join("metrics.txt"))?);
+    let (all, single) = (all.to_string(), read_text(&interface::file("metrics.txt"))?);
     let is_new = |line: &&str| !single.lines().any(|known| known == *line);
     let lines: Vec<_> = all.lines().filter(is_new).collect();
-    Ok(std::fs::write(folder.join(FILE), lines.join("\n") + "\n")?)
+    Ok(std::fs::write(
+        interface::file(FILE),
+        lines.join("\n") + "\n",
+    )?)
 }

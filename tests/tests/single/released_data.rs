@@ -250,6 +250,69 @@ async fn totals_of_0_7_outlive_their_messages() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn backup_of_0_8_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.8", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_8_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.8", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_folder_of_0_8_opens_completely() -> Result<()> {
+    let data = StoredData::in_folder("0.8", &Program::UnderTest).await?;
+    data.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn campaigns_of_0_8_finish_from_each_phase() -> Result<()> {
+    let data = StoredData::of("0.8", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.finish_campaigns().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_and_checks_of_0_8_go_on() -> Result<()> {
+    let data = StoredData::with_work_under_way("0.8").await?;
+    data.finish_campaigns().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn daily_limit_counts_the_block_of_0_8() -> Result<()> {
+    let data = StoredData::with_blocks("0.8", &Program::UnderTest)?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn totals_of_0_8_outlive_their_messages() -> Result<()> {
+    let data = StoredData::with_kept_days("0.8", &Program::UnderTest)?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn manual_write_released_files() -> Result<()> {
+    let written = StoredData::empty(VERSION, &Program::Previous, NodeOptions::new())?;
+    written.fill().await?;
+    written.pack().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version, after the writer of the files"]
+async fn manual_write_released_responses() -> Result<()> {
+    let data = || StoredData::of(VERSION, &Program::Previous, NodeOptions::new());
+    let restored = data()?.restore().await?.read().await?;
+    let imported = data()?.import().await?.read().await?;
+    data()?.write_responses(vec![restored, imported])?;
+
+    let folder = async || StoredData::in_folder(VERSION, &Program::Previous).await;
+    let runs = vec![folder().await?.read().await?, folder().await?.read().await?];
+    folder().await?.write_responses(runs)
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with the previous version"]
 async fn manual_write_released_kept_days() -> Result<()> {
     let written = StoredData::fill_kept_days(VERSION).await?;
@@ -258,4 +321,10 @@ async fn manual_write_released_kept_days() -> Result<()> {
     let first = data()?.import().await?.read().await?;
     let second = data()?.import().await?.read().await?;
     written.write_responses(vec![first, second])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn manual_write_released_work_under_way() -> Result<()> {
+    StoredData::fill_work_under_way(VERSION).await
 }

@@ -80,6 +80,22 @@ async fn backup_and_export_of_0_7_keep_messages_and_votes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn session_of_0_8_sends_without_a_new_pairing() -> Result<()> {
+    let server = TestServer::start().await?;
+    let data = stored("0.8", &Program::UnderTest, &server)?;
+    data.unpack().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_and_export_of_0_8_keep_messages_and_votes() -> Result<()> {
+    let server = TestServer::start().await?;
+    let data = || stored("0.8", &Program::UnderTest, &server);
+
+    data()?.restore().await?.check_lasting().await?;
+    data()?.import().await?.check_lasting().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with ZAJIL_TEST_PREVIOUS, built with the feature web-test-server"]
 async fn manual_write_released_linked_phone() -> Result<()> {
     let server = TestServer::start().await?;

@@ -5,9 +5,9 @@ use std::fs;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::{BLOCKS, DELETED_AFTER, KEPT_DAYS, StoredData, TIME_FILE, WRITTEN_AT};
+use super::{BLOCKS, DELETED_AFTER, KEPT_DAYS, StoredData, TIME_FILE, UNDER_WAY, WRITTEN_AT};
 use crate::clock::wall_micros;
-use crate::node::NodeOptions;
+use crate::node::{Node, NodeOptions};
 use crate::program::Program;
 use crate::released::responses::common;
 use crate::released::script::Names;
@@ -68,6 +68,23 @@ impl StoredData {
         Ok(data)
     }
 
+    /// Replaces the data that [`Self::with_work_under_way`] reads. Its `secrets.key` must exist.
+    ///
+    /// # Errors
+    /// A request fails, or a campaign has left its phase too early.
+    pub async fn fill_work_under_way(version: &str) -> Result<()> {
+        let mut data = Self::empty(version, &Program::Previous, NodeOptions::new())?;
+        data.files.push(UNDER_WAY);
+        let data = data.with_stored_key()?;
+        let kill = async |node: &mut Node| {
+            node.kill().await;
+            Ok(())
+        };
+        let (responses, names) = data.run_and_end(&["fill.txt"], Names::new(), kill).await?;
+        data.write_names(&responses, names)?;
+        data.pack().await
+    }
+
     /// Replaces the archive that [`Self::unpack`] reads.
     ///
     /// # Errors
@@ -76,7 +93,7 @@ impl StoredData {
         self.tar(&["--create", "--sparse", "data"]).await
     }
 
-    /// Replaces `responses.ndjson` with what several results of [`Self::read`] have in common.
+    /// Replaces the saved responses with what several results of [`Self::read`] have in common.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -87,22 +104,26 @@ impl StoredData {
         };
         let responses = runs.into_iter().reduce(both).unwrap_or_default();
         let lines: Vec<_> = responses.iter().map(Value::to_string).collect();
-        let file = self.files.join("responses.ndjson");
+        let file = self.files.join(self.responses);
         Ok(fs::write(file, lines.join("\n") + "\n")?)
     }
 
     async fn fill_and_export(&self) -> Result<()> {
         let (home, files) = (self.home.path(), &self.files);
         let names = Names::from([("home".to_owned(), home.display().to_string())]);
-        let (responses, mut names) = self.run(&["fill.txt"], names).await?;
+        let (responses, names) = self.run(&["fill.txt"], names).await?;
+        self.write_names(&responses, names)?;
+        self.command(&["export", "--out", "export"]).await?;
+        fs::copy(home.join("export"), files.join("export"))?;
+        Ok(())
+    }
+
+    fn write_names(&self, responses: &[Value], mut names: Names) -> Result<()> {
         let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
         let refused: Value = responses.iter().filter(is_refused).cloned().collect();
         ensure!(refused == json!([]), "refused: {refused:#}");
-        self.command(&["export", "--out", "export"]).await?;
-
-        fs::copy(home.join("export"), files.join("export"))?;
         names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
-        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
-        Ok(())
+        let file = self.files.join("names.json");
+        Ok(fs::write(file, format!("{:#}\n", json!(names)))?)
     }
 }

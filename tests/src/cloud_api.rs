@@ -235,6 +235,10 @@ impl CloudApi {
     }
 }
 
+/// A version of the Graph API for which Meta has announced no end. With a real one, every new number
+/// and every check would get a warning from three months before that day.
+pub const ENDLESS_VERSION: &str = "v99.0";
+
 /// Returns the request fields for `/messages/send-template` with a template that the simulator has
 /// approved.
 pub fn appointment_template() -> Value {
@@ -260,6 +264,8 @@ async fn create_numbered(
 ) -> (u64, Value) {
     let number = credentials::phone_number_id(place);
     let mut document = instance_request(&format!("cloud-{place}"), &number);
+    // Without this option, the route of marketing and its price category depend on today's date.
+    document["transport_settings"]["marketing_messages"] = json!("false");
     document["pacing"] = json!({
         "rate": { "count": pace.rate, "per": "second" }, "burst": pace.burst,
     });

@@ -67,9 +67,9 @@ export class Shop {
   /** @param {Site} site */
   static async open(site) {
     const shop = new Shop(site);
+    shop.numbers.shop = (await site.addShop()).id;
     // The ledger's prices have no fallback for `marketing_lite`.
     const settings = { ...META.settings, marketing_messages: "false" };
-    shop.numbers.shop = (await site.addShop(settings)).id;
     const outlet = await site.api("POST", "/instances", {
       instance_name: "outlet",
       transport: "cloud",

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use zajil_graph_simulator::credentials::phone_number_id;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-use super::{CloudApi, many};
+use super::{CloudApi, ENDLESS_VERSION, many};
 use crate::cluster::{Cluster, ClusterBuilder};
 use crate::operator::Pace;
 use crate::program::Program;
@@ -56,6 +56,7 @@ impl CloudCluster {
         }
         let builder = builder
             .paces(Vec::new())
+            .with("cloud.api_version", ENDLESS_VERSION)
             .with("cloud.base_url", cloud_api.base_url())
             .with("webhooks.allow_networks", "127.0.0.0/8")
             .with("secrets.keys", key_file.to_string_lossy());

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::CloudApi;
+use super::{CloudApi, ENDLESS_VERSION};
 use crate::checker::{self, Evidence, Report, Rules};
 use crate::customer::{Customer, TextMessage};
 use crate::http::Response;
@@ -99,6 +99,7 @@ impl CloudScenarioBuilder {
         let options = self
             .options
             .with("node.first_run", "never")
+            .with("cloud.api_version", ENDLESS_VERSION)
             .with("cloud.base_url", cloud_api.base_url());
         let node = Node::start(&folder.path().join("data"), options).await?;
         cloud_api.send_webhooks_to(node.addresses());

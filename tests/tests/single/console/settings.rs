@@ -5,7 +5,7 @@ use http::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use zajil_tasks::join_all;
-use zajil_tests::cloud_api::CloudApi;
+use zajil_tests::cloud_api::{CloudApi, ENDLESS_VERSION};
 use zajil_tests::eventually;
 use zajil_tests::http::{RequestOptions, Response};
 use zajil_tests::node::NodeOptions;
@@ -28,7 +28,9 @@ impl Shop {
     pub(super) async fn open() -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let mut meta = CloudApi::start(folder.path(), &json!({})).await?;
-        let options = NodeOptions::new().with("cloud.base_url", meta.base_url());
+        let options = NodeOptions::new()
+            .with("cloud.api_version", ENDLESS_VERSION)
+            .with("cloud.base_url", meta.base_url());
         let scenario = ScenarioBuilder::new().node_options(options).start().await?;
         meta.send_webhooks_to(scenario.node.addresses());
         let (account, pace) = (scenario.account.id, Pace::new(70.0, 10));

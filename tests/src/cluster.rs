@@ -230,7 +230,7 @@ impl Cluster {
         &self.nodes[usize::from(number) - 1]
     }
 
-    fn node_mut(&mut self, number: u8) -> &mut Node {
+    pub fn node_mut(&mut self, number: u8) -> &mut Node {
         &mut self.nodes[usize::from(number) - 1]
     }
 

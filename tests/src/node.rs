@@ -180,6 +180,16 @@ impl Node {
     /// # Errors
     /// The node ended, or was not ready in time.
     pub async fn start_again(&mut self) -> Result<()> {
+        self.launch()?;
+        self.await_ready().await
+    }
+
+    /// Like [`Self::start_again`], but does not wait. Customers do not use the node until
+    /// [`Self::await_ready`] has returned.
+    ///
+    /// # Errors
+    /// The process cannot be started.
+    pub fn launch(&mut self) -> Result<()> {
         let data = self.folder.to_string_lossy();
         let anywhere = SocketAddr::new(self.options.address(), 0).to_string();
         let arguments = self.options.after(&[
@@ -199,7 +209,7 @@ impl Node {
             (Some(node), _) => node.command(&arguments, home)?,
         };
         self.running = Some(RunningProcess::start(command, &self.log_file())?);
-        self.await_ready().await
+        Ok(())
     }
 
     /// Runs the node with failpoints, instead of the program, from the next start on.
@@ -233,7 +243,11 @@ impl Node {
         self.folder.with_extension("log")
     }
 
-    async fn await_ready(&mut self) -> Result<()> {
+    /// Waits until a node that was launched is ready.
+    ///
+    /// # Errors
+    /// The node ended, or was not ready in time.
+    pub async fn await_ready(&mut self) -> Result<()> {
         let running = self.running.as_mut().context("the node was not started")?;
         let (pid, folder, http) = (running.pid(), &self.folder, &self.http);
         let ready = async || {

@@ -27,7 +27,7 @@ const NODES: [u8; 3] = [1, 2, 3];
 const REPETITION_TIME: Duration = seconds(20);
 
 /// Version 0.7 took back parts of an interrupted change after one to two minutes.
-pub(crate) const AFTERMATH: Duration = seconds(180);
+const AFTERMATH: Duration = seconds(180);
 
 /// Longer than a lease, and than a request waits for the owner.
 const STALL: Duration = seconds(15);

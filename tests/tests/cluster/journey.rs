@@ -61,8 +61,8 @@ const FAULTS: [Phase; 5] = [
 /// The faults that the long form has once, before the daily limit is used up.
 const EARLY_FAULTS: [Phase; 3] = [Phase::Slow, Phase::SlowKill, Phase::CutMessage];
 
-/// Starts with the previous version. All checks run after each node, so also on a mixed cluster.
-const UPGRADE: [Phase; 4] = [Phase::Calm, Phase::Upgrade, Phase::Upgrade, Phase::Upgrade];
+/// The previous version runs the first two campaigns, and the third one meets the upgrade.
+const UPGRADE: [Phase; 3] = [Phase::Calm, Phase::Calm, Phase::Upgrade];
 
 /// How often the long form goes through all faults. With three rounds, most faults hit every node.
 const LONG_ROUNDS: usize = 3;
@@ -83,13 +83,12 @@ async fn cluster_keeps_its_guarantees_through_every_fault() -> Result<()> {
     travel(Program::UnderTest, &phases, None, rng).await
 }
 
-/// Each person's three campaigns meet different versions, and the limit is reached after the
-/// upgrade.
+/// The cap counts messages of both versions, and the limit is reached after the upgrade.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long form: it builds the previous version"]
 async fn cap_and_limit_stay_exact_through_an_upgrade() -> Result<()> {
     previous_version::provide().await?;
-    let phases = [&UPGRADE[..], &[Phase::Calm; 2]].concat();
+    let phases = [&UPGRADE[..], &[Phase::Calm; 3]].concat();
     travel(
         Program::Previous,
         &phases,

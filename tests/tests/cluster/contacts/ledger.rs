@@ -15,7 +15,7 @@ use zajil_tests::{Cluster, Customer};
 use super::PATIENCE;
 use super::change::{Change, status};
 
-/// Changes wait for a handover, and for the switch to one writer after an upgrade.
+/// Changes wait for a handover, and for the migration of the contacts after an upgrade.
 const CHANGE_TIME: Duration = seconds(120);
 
 /// How many differences a failure shows.

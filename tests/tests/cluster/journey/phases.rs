@@ -9,15 +9,18 @@ mod freeze;
 mod hang;
 mod kill;
 mod slow;
+mod upgrade;
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use http::Method;
 use tokio::time::sleep;
 use zajil_model::cluster::lease::LEASE_DURATION;
 use zajil_tests::cluster::Cluster;
+use zajil_tests::wait::await_with_progress;
 
-use super::setup::Journey;
+use super::setup::{Journey, PATIENCE, STEADY_NUMBERS};
 
 /// How long a former owner gets to do what it must not do. It would do so at once.
 const TEMPTATION_TIME: Duration = Duration::from_secs(2);
@@ -42,7 +45,7 @@ pub(super) enum Phase {
     CutMessage,
     /// No node gets a response from the database for a minute, while people write STOP.
     Hang,
-    /// The next node is drained, and starts with the program under test.
+    /// All nodes are stopped, and start with the program under test.
     Upgrade,
 }
 
@@ -71,7 +74,7 @@ impl Phase {
             Self::Cut => cut::run(journey, cut::Late::Reply).await,
             Self::CutMessage => cut::run(journey, cut::Late::Message).await,
             Self::Hang => hang::run(journey).await,
-            Self::Upgrade => drain::upgrade(journey).await,
+            Self::Upgrade => upgrade::run(journey).await,
         }
     }
 }
@@ -101,6 +104,23 @@ async fn ensure_silent(cluster: &Cluster, nodes: &[u8], before: f64) -> Result<(
         "nodes {nodes:?} submitted {late} messages without a lease"
     );
     Ok(())
+}
+
+/// After an outage of all nodes, marketing would wait a minute or more for Meta's repeats.
+async fn skip_wait_for_repeats(journey: &Journey) {
+    let cluster = journey.cluster();
+    for instance in &cluster.instances[..STEADY_NUMBERS] {
+        let (operator, path) = (
+            cluster.node(1).operator(),
+            format!("/instances/{instance}/skip-wait"),
+        );
+        await_with_progress("the wait is skipped", PATIENCE, async || {
+            let skipped = operator.dashboard(cluster.account.id, Method::POST, &path, None);
+            let skipped = skipped.await;
+            skipped.is_success().then_some(()).ok_or(skipped.text())
+        })
+        .await;
+    }
 }
 
 async fn submitted(cluster: &Cluster, nodes: &[u8]) -> Result<f64> {

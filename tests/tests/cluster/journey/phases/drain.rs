@@ -10,7 +10,6 @@ use tokio_util::sync::CancellationToken;
 use zajil_tests::clock::{Stopwatch, wall_micros};
 use zajil_tests::customer::{Customer, TextMessage};
 use zajil_tests::load::phone_number;
-use zajil_tests::program::Program;
 use zajil_tests::wait::{millis, seconds};
 
 use crate::journey::setup::{Journey, PATIENCE, STEADY_NUMBERS};
@@ -25,18 +24,7 @@ const MAX_ACCEPT_TIME: Duration = seconds(10);
 const CLIENT_INTERVAL: Duration = millis(200);
 
 pub(super) async fn run(journey: &mut Journey) -> Result<()> {
-    let victim = journey.next_victim();
-    restart(journey, victim).await
-}
-
-/// Restarts the next node with the program under test.
-pub(super) async fn upgrade(journey: &mut Journey) -> Result<()> {
     let node = journey.next_victim();
-    journey.cloud.cluster.run_next(node, Program::UnderTest);
-    restart(journey, node).await
-}
-
-async fn restart(journey: &mut Journey, node: u8) -> Result<()> {
     let work = Work::start(journey, node).await;
     let cluster = &mut journey.cloud.cluster;
     let (customer, instances) = (cluster.customer.clone(), cluster.instances.clone());

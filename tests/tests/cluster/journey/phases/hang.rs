@@ -8,7 +8,6 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use http::Method;
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -18,9 +17,9 @@ use zajil_tests::customer::TextMessage;
 use zajil_tests::load::phone_number;
 use zajil_tests::wait::{await_with_progress, seconds};
 
-use super::{await_lease_end, ensure_silent};
+use super::{await_lease_end, ensure_silent, skip_wait_for_repeats};
 use crate::journey::ledger::Stop;
-use crate::journey::setup::{Journey, NODES, PATIENCE, STEADY_NUMBERS};
+use crate::journey::setup::{Journey, NODES, PATIENCE};
 use crate::journey::work::Work;
 
 const HANG: Duration = seconds(60);
@@ -89,6 +88,7 @@ pub(super) async fn run(journey: &mut Journey) -> Result<()> {
     }
     journey.await_whole().await;
     journey.ledger.end_outage(hung_at);
+    // That wait is a second protection, which would hide a failure of the first.
     skip_wait_for_repeats(journey).await;
     work.await_resumed(journey).await?;
     ensure_stops_have_held(journey, first + ROWS - 1, &stopping).await?;
@@ -135,23 +135,6 @@ async fn write_stops(at_nodes: [People; 3], stopping: Vec<u32>) -> Result<()> {
         );
     }
     Ok(())
-}
-
-/// Otherwise marketing would wait 90 seconds for Meta's repeats, which is a second protection.
-async fn skip_wait_for_repeats(journey: &Journey) {
-    let cluster = journey.cluster();
-    for instance in &cluster.instances[..STEADY_NUMBERS] {
-        let (operator, path) = (
-            cluster.node(1).operator(),
-            format!("/instances/{instance}/skip-wait"),
-        );
-        await_with_progress("the wait is skipped", PATIENCE, async || {
-            let skipped = operator.dashboard(cluster.account.id, Method::POST, &path, None);
-            let skipped = skipped.await;
-            skipped.is_success().then_some(()).ok_or(skipped.text())
-        })
-        .await;
-    }
 }
 
 async fn ensure_stops_have_held(journey: &Journey, last: u32, stopping: &[u32]) -> Result<()> {

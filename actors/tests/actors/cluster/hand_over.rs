@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::support::faulty_store::FaultyStore;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
 use serde_json::json;

@@ -155,7 +155,7 @@ async fn show_account_settings(
     } = settings;
     let record = caller.directory().account(caller.account).await?;
     let record = record.ok_or(ApiError::NOT_FOUND)?;
-    let ambiguous_scope = record.ambiguous_words_stop;
+    let ambiguous_scope = record.ambiguous_scope();
     Ok(AccountSettings {
         name: is_only_account(caller).await?.then_some(record.name),
         sending_hours: rules.hours.as_deref().map(SendingHours::from),

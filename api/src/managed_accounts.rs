@@ -44,7 +44,7 @@ pub(crate) fn show_account(account: &Account) -> AccountDetail {
         created_at: ApiTime(account.created_at),
         on_ambiguous: account.on_ambiguous.into(),
         stop_words: account.stop_words.clone(),
-        ambiguous_words_stop: account.ambiguous_words_stop.into(),
+        ambiguous_words_stop: account.ambiguous_scope().into(),
         possible_opt_outs_stop_marketing: Some(!account.sends_while_undecided),
         opt_out_confirmation: account.opt_out_confirmation.clone(),
         country: account.country.map(String::from),

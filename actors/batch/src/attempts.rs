@@ -118,7 +118,7 @@ impl BatchAttempts<'_> {
 
 /// Lists an attempt with its source, and if it `inherits` them, with the ancestors of the source.
 /// An attempt gets rows only after this, so an interrupted request repeats it.
-async fn link(
+pub(super) async fn link(
     store: &dyn RowStore,
     attempt: &Attempt,
     source: BatchId,

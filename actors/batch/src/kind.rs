@@ -19,7 +19,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use super::actor::{BatchActor, BatchMsg};
 use super::forecast::latest;
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, earlier, store};
+use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
 use super::{BatchRecord, Progress};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.

@@ -102,11 +102,12 @@ impl BatchRetries<'_> {
         retry: &BatchRecord,
     ) -> Result<(), BatchError> {
         let (account, id) = (retry.account, retry.id);
-        Box::pin(
-            self.batches
-                .attempts()
-                .link(&plan.attempt(retry), plan.source.id, true),
-        )
+        Box::pin(crate::attempts::link(
+            self.batches.store(),
+            &plan.attempt(retry),
+            plan.source.id,
+            true,
+        ))
         .await?;
         let progress = store::PROGRESS
             .row(id, ())

@@ -81,7 +81,11 @@ impl BatchAttempts<'_> {
         let relatives = relatives.unwrap_or_default();
         let mut ids = relatives.ancestors.clone();
         for ancestor in &relatives.ancestors {
-            ids.extend(self.stored_relatives(*ancestor).await?.attempt_ids());
+            ids.extend(
+                super::stored_relatives(self.batches.store(), *ancestor)
+                    .await?
+                    .attempt_ids(),
+            );
         }
         ids.push(record.id);
         ids.extend(relatives.attempt_ids());

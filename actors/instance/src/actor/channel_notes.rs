@@ -140,7 +140,7 @@ mod tests {
                 text,
             };
             channel_id.put_ours(id, &mut whole);
-            let written = ChannelNotes::default().on_named(channel_id, id, at, false);
+            let written = ChannelNotes::default().on_named(channel_id, id, at);
             let rows = written.unwrap().rows;
             rows.iter().any(|row| row.key == whole.rows[0].key)
         };

@@ -6,6 +6,7 @@ use zajil_actors_runtime::rows::{
 use zajil_model::id::AccountId;
 use zajil_model::opt_outs::suppression::{OptOutRequest, OptOutScope};
 use zajil_model::people::address::Address;
+use zajil_model::people::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{DiskPressure, RowStore, StoreError, Table};
 use zajil_tasks::boxed;
@@ -59,7 +60,7 @@ fn request_of(
     let stored = row.value().ok().or_else(|| {
         tracing::warn!(%account, "an opt-out is damaged, and now stops all messages to its person");
         Some(Suppression {
-            recipient: row.sort()?,
+            recipient: address_of(&row.raw.key.sort)?,
             scope: OptOutScope::All,
             reason: Some("the stored opt-out was damaged".to_owned()),
             source: "operator".to_owned(),
@@ -67,6 +68,13 @@ fn request_of(
         })
     });
     stored.map(|stored| stored.request())
+}
+
+/// The reverse of [`Address::sort_key`].
+fn address_of(key: &[u8]) -> Option<Address> {
+    let digits = key.try_into().ok().map(u64::from_be_bytes);
+    let phone = digits.and_then(Phone::from_number).map(Address::from);
+    phone.or_else(|| str::from_utf8(key).ok()?.parse().ok())
 }
 
 #[cfg(test)]

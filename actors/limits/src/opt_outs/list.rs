@@ -15,7 +15,7 @@ use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
 use super::load::Progress;
-use super::{Suppression, SuppressionSet, earlier, requests};
+use super::{Suppression, SuppressionSet, requests};
 
 /// Number of sets in memory above which small and unused ones are dropped.
 const KEPT_ACCOUNTS: usize = 10_000;

@@ -175,7 +175,7 @@ impl Directory {
     pub async fn opt_out_rules(&self, id: AccountId) -> Result<OptOutRules, StoreError> {
         let keep = |row: Option<Account>| {
             row.map_or_else(Default::default, |account| {
-                let words = StopWords::new(&account.stop_words, account.ambiguous_words_stop);
+                let words = StopWords::new(&account.stop_words, account.ambiguous_scope());
                 (words, account.opt_out_confirmation)
             })
         };

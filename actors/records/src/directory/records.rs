@@ -60,6 +60,11 @@ pub struct Account {
 }
 
 impl Account {
+    /// Returns what words such as "cancel" stop.
+    pub const fn ambiguous_scope(&self) -> OptOutScope {
+        self.ambiguous_words_stop
+    }
+
     pub const fn choose_ambiguous_scope(&mut self, scope: OptOutScope) {
         self.ambiguous_words_stop = scope;
         self.has_chosen_ambiguous_scope = true;

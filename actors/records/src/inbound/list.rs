@@ -1,7 +1,7 @@
 //! Lists and counts the inbound messages of an account, without reading those that are not shown.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
 use zajil_model::id::{AccountId, InstanceId, MessageId};

@@ -98,7 +98,7 @@ impl Source {
         before: Option<MessageId>,
         wanted: usize,
     ) -> Result<Vec<InboundRecord>, StoreError> {
-        let mut scan = MESSAGES.scan(partition).reversed().after(before);
+        let scan = MESSAGES.scan(partition).reversed().after(before);
         match self {
             Self::All => scan.page(store, wanted).await,
             Self::WithoutTaps => without_taps::of_slot(store, partition, before, wanted).await,

@@ -13,7 +13,7 @@ use zajil_model::message::lifecycle::Status;
 use zajil_model::time::Clock as _;
 
 use crate::support::fast_forward;
-use shop::{Nodes, Reminder, Shop, opens_soon, reminder};
+use shop::{Reminder, Shop, opens_soon, reminder};
 
 pub(crate) mod shop;
 mod week;

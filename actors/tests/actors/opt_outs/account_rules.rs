@@ -80,7 +80,7 @@ async fn account_of_0_4_keeps_all_only_if_it_chose_that() {
             .get(world.engine.rows())
             .await;
         assert_eq!(
-            account.unwrap().unwrap().ambiguous_words_stop,
+            account.unwrap().unwrap().ambiguous_scope(),
             expected,
             "{detail}"
         );

@@ -92,7 +92,7 @@ async fn counts_stay_exact_while_contacts_change_between_the_steps() {
     };
     let (recounted, ()) = tokio::join!(shop.recount(), changes);
 
-    assert_eq!(recounted, Ok(true));
+    assert_eq!(recounted, Ok(()));
     assert_eq!((shop.count().await, shop.size(1).await), (1_080, 1_080));
 }
 

@@ -105,11 +105,14 @@ pub async fn in_old_folder(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>) -> Ve
         .flatten()
         .unwrap_or_default()
         .position(Stage::BeforeServing);
-    let mut damage = Vec::new();
-    for step in BEFORE_SERVING
-        .iter()
-        .filter(|step| step.number > position.finished)
+    let (due, mut damage) = (steps::behind(BEFORE_SERVING, position), Vec::new());
+    // An earlier version would misread the converted rows.
+    if !due.is_empty()
+        && let Err(error) = store.raise_format().await
     {
+        return vec![error];
+    }
+    for step in due {
         damage.extend(step.run(&Task::new(data, None), &()).await.err());
     }
     damage

@@ -13,7 +13,7 @@ use zajil_model::migration::{MigrationRecord, Position, Stage};
 use zajil_storage::{StoreError, WriteResult};
 
 use super::RECORD;
-use super::steps::Step;
+use super::steps::{self, Step};
 use super::task::{OldData, Task};
 use crate::rows::Version;
 
@@ -65,8 +65,7 @@ impl<'a> Runner<'a> {
         context: &C,
     ) -> Result<Outcome, StoreError> {
         self.read().await?;
-        let finished = self.record.position(self.stage).finished;
-        let due = &steps[steps.partition_point(|step| step.number <= finished)..];
+        let due = steps::behind(steps, self.record.position(self.stage));
         let Some(first) = due.first() else {
             return Ok(Outcome::Finished);
         };

@@ -4,6 +4,7 @@
 //! be safe to repeat and to interrupt, and must not fail because of a single damaged row. Do not
 //! rewrite messages, logs or rows that expire: they keep their readers.
 
+use zajil_model::migration::Position;
 use zajil_storage::StoreError;
 
 use super::earlier::{ATTEMPTS_CONVERTED, REPLIES_INDEXED};
@@ -104,6 +105,11 @@ impl<C: Sync> Step<C> {
         }
         (self.work)(task, context).await
     }
+}
+
+/// Returns the steps of a list that are not finished.
+pub(super) fn behind<C>(steps: &[Step<C>], position: Position) -> &[Step<C>] {
+    &steps[steps.partition_point(|step| step.number <= position.finished)..]
 }
 
 /// Returns the number of the last step in a list.

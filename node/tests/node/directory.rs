@@ -147,7 +147,7 @@ fn templates_are_listed_for_batches() {
     assert!(added.status.success(), "{added:?}");
     assert_eq!(listed[0]["variables"], json!(["name"]), "{listed}");
     assert_eq!(preview["samples"][0]["text"], "Hi Sara", "{preview}");
-    let samples = result(folder.path(), &["template", "channel"]);
+    let samples = result(folder.path(), &["template", "list", "--meta"]);
     assert_eq!(samples[0]["name"], "autumn_offer", "{samples}");
 }
 

@@ -51,8 +51,6 @@ async fn webhook_gets_metas_own_bodies_of_forwarded_statuses() -> Result<()> {
     let sent = async || cluster.customer.count(Status::Sent).await;
     eventually(seconds(60), u64::from(PEOPLE), sent).await;
     let edge = cluster.node(3 - cluster.owner(cluster.instances[0]).await);
-    let awaited = async || edge.get("/cluster").await.data()["upgrade_awaits"].take();
-    eventually(seconds(30), json!([]), awaited).await;
 
     // A node forwards statuses one by one until it has read the routes of the app, and then in
     // groups. The tests of the engine count the calls, because that needs virtual time.

@@ -67,11 +67,19 @@ async fn link_to(
     let has_cancelled_rows = source.life().state == BatchState::Cancelled;
     let inherits = is_retry || has_cancelled_rows || source.retry_of.is_some();
     match link(store, attempt, source.id, inherits).await {
-        Ok(()) if is_retry => Ok(RETRY_LISTS.row(source.id, ()).delete()),
-        Ok(()) => Ok(FOLLOW_UP_NOTES.row(source.id, attempt.batch).delete()),
-        Err(BatchError::Store(error)) => Err(error),
-        Err(error) => Err(StoreError::io("link the attempts of a campaign", error)),
+        Ok(()) => {}
+        // A batch whose links are damaged cannot be retried, and must not hold up the others.
+        Err(BatchError::Store(error @ StoreError::Corrupt { .. })) => {
+            tracing::warn!(batch = %source.id, %error, "cannot link an attempt of a campaign");
+        }
+        Err(BatchError::Store(error)) => return Err(error),
+        Err(error) => return Err(StoreError::io("link the attempts of a campaign", error)),
     }
+    Ok(if is_retry {
+        RETRY_LISTS.row(source.id, ()).delete()
+    } else {
+        FOLLOW_UP_NOTES.row(source.id, attempt.batch).delete()
+    })
 }
 
 /// Searches the original of a row of a retry that does not name it: the message with the same
@@ -98,11 +106,14 @@ pub(crate) async fn find_original(
 async fn read(store: &dyn RowStore, source: BatchId) -> Result<Vec<Attempt>, StoreError> {
     let retries = RETRY_LISTS.row(source, ()).get_if_intact(store).await?;
     let mut attempts = retries.unwrap_or_default();
-    let follow_ups = FOLLOW_UP_NOTES.scan(source).all(store).await?;
-    attempts.extend(follow_ups.into_iter().map(|batch| Attempt {
-        batch,
-        selection: None,
-    }));
+    let mut follow_ups = FOLLOW_UP_NOTES.scan(source);
+    while let Some(rows) = follow_ups.next(store, SCAN_ROWS).await? {
+        let batches = rows.iter().filter_map(|row| row.sort());
+        attempts.extend(batches.map(|batch| Attempt {
+            batch,
+            selection: None,
+        }));
+    }
     attempts.sort_by_key(|attempt| attempt.batch);
     Ok(attempts)
 }

@@ -69,6 +69,7 @@ const STEP_MEMBERSHIPS: usize = 2 * SCAN_ROWS;
 
 impl Contacts {
     /// Continues where the last call has ended. `on_account` gets the number of finished accounts.
+    /// An account with a damaged row is left out, and its groups are read without the index.
     ///
     /// # Errors
     /// An account has failed. The others are done all the same.
@@ -78,13 +79,22 @@ impl Contacts {
         accounts: &[AccountId],
         on_account: &(dyn Fn(usize) + Sync),
     ) -> Result<(), EngineError> {
-        let mut result = Ok(());
+        let (mut result, mut are_all_whole) = (Ok(()), true);
         for (done, account) in accounts.iter().enumerate() {
             on_account(done);
-            result = result.and(self.recount_account(*account).await);
+            match self.recount_account(*account).await {
+                Err(EngineError::Store(error @ StoreError::Corrupt { .. })) => {
+                    tracing::error!(%account, %error, "cannot count the contacts of an account");
+                    are_all_whole = false;
+                }
+                counted => result = result.and(counted),
+            }
         }
         result?;
-        Ok(ALL_INDEXED.row((), ()).set(self.store(), &()).await?)
+        if are_all_whole {
+            ALL_INDEXED.row((), ()).set(self.store(), &()).await?;
+        }
+        Ok(())
     }
 
     pub(crate) async fn are_groups_indexed(&self, account: AccountId) -> Result<bool, StoreError> {

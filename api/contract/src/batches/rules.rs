@@ -19,7 +19,8 @@ const OTHER_NAMES: [(&str, &str); 6] = [
         "start_at",
         "start_time start_date start_after send_after send_later not_before run_at resume_at \
         schedule_date scheduled_date scheduled_on scheduled_publish_time when delay delay_ms \
-        delay_seconds delay_minutes",
+        delay_seconds delay_minutes delay_hours delay_days delay_until deliver_after \
+        delivery_time scheduled_datetime scheduled_send_time execute_at begin_at launch_at",
     ),
     ("deadline", "finish_by"),
     (

@@ -270,6 +270,7 @@ routes! {
         release_restore: POST "/restore/release",
         access: Operator,
         class: NoTimeout,
+        timing: AtOnce,
         audit: RestoreReleased,
         body: Release,
         body_kind: OptionalJson,

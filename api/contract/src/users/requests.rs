@@ -30,7 +30,7 @@ request_body! {
     pub struct PasswordChange {
         /// The password with which you have signed in.
         current_password: Text<1, MAX_PASSWORD>,
-        /// The new password: 8 to 1,024 characters. One that is easy to guess gets a warning.
+        /// The new password: 8 to 1,024 characters. One that is easy to guess is refused.
         password: Text<1, MAX_PASSWORD>,
     }
 }
@@ -41,7 +41,7 @@ request_body! {
     pub struct NewUser {
         /// Email address with which the user signs in.
         email: Text<1, MAX_NAME>,
-        /// 8 to 1,024 characters. One that is easy to guess gets a warning. It is required unless
+        /// 8 to 1,024 characters. One that is easy to guess is refused. It is required unless
         /// the installation has single sign-on.
         password: Option<Text<1, MAX_PASSWORD>>,
         /// Name of the user. Default: the email address.

@@ -78,7 +78,7 @@ pub struct FirstDay {
     /// The first UTC day of the change, such as 2026-12-01. Name a later day for prices that Meta
     /// has announced, or an earlier one to correct a mistake. Default: today, but prices for
     /// messages that had none before today also apply to the past.
-    #[arg(long = "from", alias = "prices-from", value_name = "DAY")]
+    #[arg(long = "from", value_name = "DAY")]
     prices_from: Option<String>,
 }
 

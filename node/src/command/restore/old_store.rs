@@ -128,7 +128,6 @@ async fn everything(
     damage: Vec<StoreError>,
 ) -> Result<CarriedOver> {
     let mut old = OldStore::open(&**store).await?;
-    old.damage.extend(damage);
     old.contacts = contacts;
     let (mut total, mut done) = (CarriedOver::default(), 0);
     let mut progress = Progress::new(None, "messages and rows compared");
@@ -170,7 +169,7 @@ async fn everything(
             shown_time(ApiTime(at))
         ));
     }
-    require_whole(&old.damage)?;
+    require_whole(&[damage, old.damage].concat())?;
     note(client, OUTCOMES_SOURCE, true).await?;
     if contacts == Contacts::CarriedOver {
         note(client, CONTACTS_SOURCE, true).await?;
@@ -189,6 +188,11 @@ async fn everything(
 }
 
 fn require_whole(damage: &[StoreError]) -> Result<()> {
+    ensure!(
+        !damage.contains(&StoreError::Full),
+        "the folder has data of an earlier version, and its disk is too full to convert them, so \
+         opt-outs may be missing: free some space there, and run the command again"
+    );
     if let Some(error) = damage.first() {
         bail!(
             "a part of the folder cannot be read ({error}), and the rest is carried over; \

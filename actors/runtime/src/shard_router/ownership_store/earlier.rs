@@ -98,8 +98,9 @@ async fn reserve_epoch(
     let mut scan = SINGLE_OWNERS.scan(group.number());
     let rows = scan.next(store, GROUP_SHARDS.into()).await?;
     let mut highest = stored;
-    for row in rows.unwrap_or_default() {
-        highest = highest.max(row.value()?.epoch);
+    // If a row is damaged, the head of its single still has the epoch.
+    for row in rows.iter().flatten().filter_map(|row| row.value().ok()) {
+        highest = highest.max(row.epoch);
     }
     let (row, after) = (owner_row(group), before.restored_above(highest));
     // A group that never had an owner has no row.

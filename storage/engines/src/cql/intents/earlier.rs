@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 
-use zajil_storage::{Result, RowWrite};
+use zajil_storage::{Result, RowWrite, StoreError};
 
 use super::Columns;
 use crate::cql::db::CqlDatabase;
@@ -90,8 +90,10 @@ async fn read_bucket(db: &CqlDatabase, bucket: i8) -> Result<Vec<IntentKey>> {
 
 /// Completes or reverts an intent, and deletes it.
 async fn finish(db: &CqlDatabase, key: IntentKey) -> Result<()> {
-    if let (_, state, Some(changes)) = read(db, key).await? {
-        let changes = decode(&changes)?;
+    let skip = |error: &StoreError| tracing::warn!(%error, "dropping a damaged interrupted write");
+    if let (_, state, Some(changes)) = read(db, key).await?
+        && let Ok(changes) = decode(&changes).inspect_err(skip)
+    {
         let forward = is_committed(db, key, &changes, state).await?;
         tracing::info!(forward, "completing an interrupted write");
         let changes = changes.into_iter().filter(|one| one.decides != forward);

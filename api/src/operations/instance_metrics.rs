@@ -4,21 +4,24 @@ use zajil_actors::instance::InstanceFigures;
 
 use super::exposition::{Exposition, Kind};
 
-/// Name, help and value of the gauges that have one sample for each instance.
+/// Name, type, help and value of the gauges that have one sample for each instance.
 const GAUGES: [Gauge; 3] = [
     (
         "zajil_instance_rate",
+        Kind::Gauge,
         "Messages per second that the WhatsApp number is currently allowed to send.",
         |figures| figures.rate,
     ),
     (
         "zajil_instance_in_flight",
+        Kind::Gauge,
         "Messages that the WhatsApp number has submitted and that WhatsApp has not yet \
          acknowledged or refused.",
         |figures| f64::from(figures.in_flight),
     ),
     (
         "zajil_instance_depth",
+        Kind::Gauge,
         "Messages of the WhatsApp number that have no final status yet.",
         |figures| figures.depth as f64,
     ),
@@ -71,7 +74,12 @@ const METRICS: [Metric; 4] = [
     ),
 ];
 
-type Gauge = (&'static str, &'static str, fn(&InstanceFigures) -> f64);
+type Gauge = (
+    &'static str,
+    Kind,
+    &'static str,
+    fn(&InstanceFigures) -> f64,
+);
 
 /// Values of a label with their samples.
 type Samples = Vec<(&'static str, f64)>;
@@ -86,8 +94,8 @@ type Metric = (
 
 pub(super) fn exposition(all: &[InstanceFigures]) -> String {
     let mut page = Exposition::default();
-    for (metric, help, value) in GAUGES {
-        page.begin(metric, Kind::Gauge, help);
+    for (metric, kind, help, value) in GAUGES {
+        page.begin(metric, kind, help);
         for figures in all {
             let (id, name) = (figures.instance.to_string(), figures.name.as_str());
             let labels = [("id", id.as_str()), ("name", name)];

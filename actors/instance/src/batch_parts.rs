@@ -13,7 +13,6 @@ use zajil_model::instance::first_contacts::FirstContactUsage;
 use zajil_model::message::MediaFile;
 use zajil_model::message::refusal::Reason;
 use zajil_model::problem::Problem;
-use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use super::Instances;

@@ -5,7 +5,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::metrics_page::MetricsPage;
 
 /// Additional metrics of nodes that share a database.
-const FAMILIES_OF_SEVERAL: [&str; 39] = [
+const FAMILIES_OF_SEVERAL: [&str; 38] = [
     "zajil_cluster_cut_off",
     "zajil_cluster_view_hash",
     "zajil_cql_missing_data_total",

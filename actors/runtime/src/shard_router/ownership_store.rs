@@ -324,12 +324,22 @@ mod tests {
 
     #[test]
     fn stored_keys_stay_the_same() {
-        assert_key(&MEMBERS.row((), NodeId(1)).key, Table::Members, &[b"nodes"], &[ONE]);
+        assert_key(
+            &MEMBERS.row((), NodeId(1)).key,
+            Table::Members,
+            &[b"nodes"],
+            &[ONE],
+        );
         assert_key(&CLOCK.row((), ()).key, Table::Members, &[b"clock"], &[]);
         assert_key(&CLUSTER.row((), ()).key, Table::Members, &[b"cluster"], &[]);
         let authority = AUTHORITY.row((), ()).key;
         assert_key(&authority, Table::Members, &[b"authority"], &[]);
-        assert_key(&LEASES.row(NodeId(1), ()).key, Table::Leases, &[ONE], &[b"lease"]);
+        assert_key(
+            &LEASES.row(NodeId(1), ()).key,
+            Table::Leases,
+            &[ONE],
+            &[b"lease"],
+        );
         let shard = Shard::new(258).unwrap();
         let group = owner_row(ShardGroup::of(shard)).key;
         assert_key(&group, Table::ShardOwners, &[&[0, 16]], &[b"group"]);

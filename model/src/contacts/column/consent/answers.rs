@@ -8,7 +8,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::answer::mark_name;
-use super::origins::Origins;
 use super::{Answer, Consent, ConsentColumn, ImportTag, Question, Reply, is_ticked};
 use crate::contacts::column::{Columns, key};
 

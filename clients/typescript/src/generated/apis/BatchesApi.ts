@@ -1735,7 +1735,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
+     * It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead. You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
      * Starts a campaign.
      */
     async startBatchRaw(requestParameters: StartBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -1746,7 +1746,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
+     * It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead. You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
      * Starts a campaign.
      */
     async startBatch(requestParameters: StartBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {

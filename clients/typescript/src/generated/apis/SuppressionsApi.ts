@@ -624,7 +624,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
+     * The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that came from a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
      * Lists ambiguous opt-outs.
      */
     async listDoubtfulOptOutsRaw(requestParameters: ListDoubtfulOptOutsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DoubtfulOptOutsResponse>> {
@@ -635,7 +635,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
+     * The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that came from a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
      * Lists ambiguous opt-outs.
      */
     async listDoubtfulOptOuts(requestParameters: ListDoubtfulOptOutsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DoubtfulOptOutsResponse> {

@@ -719,8 +719,8 @@ export interface BatchDetail {
      */
     waiting?: Array<BatchWait> | undefined;
     /**
-     * Those with a reply that is no tap, reaction or opt-out. For replies from before version
-     * 0.7, this is an estimate.
+     * Those with a reply that is no tap, reaction or opt-out. It is an estimate where the kind of
+     * the replies was not stored.
      */
     written_replies?: number | undefined;
 }
@@ -2265,9 +2265,9 @@ export interface ContactAnswer {
     /**
      * `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
      * `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
-     * `question:NAME` is a column that an import has declared. `unrecorded` is a no that version 0.6
-     * has imported. `column:NAME` is a stop mark, such as
-     * `Blocked`, that holds until the column gets another text.
+     * `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose
+     * column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds
+     * until the column gets another text.
      */
     question: string;
 }
@@ -2379,7 +2379,7 @@ export interface ContactGroup {
      */
     name: string;
     /**
-     * Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.
+     * Number of its contacts. Null while they are still being counted after an upgrade.
      */
     size?: number | null | undefined;
 }
@@ -4091,7 +4091,7 @@ export interface FirstContacts {
  */
 export interface FirstSync {
     /**
-     * Its recent chats. `unknown` if version 0.3 has paired it.
+     * Its recent chats. `unknown` if its pairing did not record them.
      */
     history: FirstSyncState;
     /**
@@ -7564,12 +7564,12 @@ export interface ReportInstance {
      */
     figures: ReportFigures;
     /**
-     * The number. It is `null` in a last row with results and costs that version 0.6 has kept only
+     * The number. It is `null` in a last row with results and costs that are known only
      * for a whole campaign of several numbers.
      */
     instance?: InstanceName | null | undefined;
     /**
-     * Whether the number was deleted. If version 0.3 or earlier deleted it, its name is empty.
+     * Whether the number was deleted. Its name is then empty if it was not kept.
      */
     is_deleted: boolean;
 }

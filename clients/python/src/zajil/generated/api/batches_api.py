@@ -6965,7 +6965,7 @@ class BatchesApi:
     ) -> BatchDetailResponse:
         """Starts a campaign.
 
-        You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
+        It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead. You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -7053,7 +7053,7 @@ class BatchesApi:
     ) -> ApiResponse[BatchDetailResponse]:
         """Starts a campaign.
 
-        You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
+        It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead. You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -7141,7 +7141,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Starts a campaign.
 
-        You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
+        It starts at once, and unknown fields are refused. To schedule it, set its `start_at` instead. You can upload more recipients after the start. A campaign with an audience or exclusions sends nothing until it has checked who still belongs to it.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int

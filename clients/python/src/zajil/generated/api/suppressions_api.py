@@ -2433,7 +2433,7 @@ class SuppressionsApi:
     ) -> DoubtfulOptOutsResponse:
         """Lists ambiguous opt-outs.
 
-        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
+        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that came from a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int
@@ -2513,7 +2513,7 @@ class SuppressionsApi:
     ) -> ApiResponse[DoubtfulOptOutsResponse]:
         """Lists ambiguous opt-outs.
 
-        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
+        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that came from a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int
@@ -2593,7 +2593,7 @@ class SuppressionsApi:
     ) -> RESTResponseType:
         """Lists ambiguous opt-outs.
 
-        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
+        The list has the opt-outs that only a word such as \"Cancel\" has caused. It also has those that came from a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.  Permission of the API key: `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int

@@ -21,7 +21,7 @@ class ContactGroup(BaseModel):
     """ # noqa: E501
     id: StrictInt = Field(description="Its contacts have it among their `group_ids`.")
     name: StrictStr = Field(description="Unique in the account.")
-    size: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.")
+    size: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of its contacts. Null while they are still being counted after an upgrade.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["id", "name", "size"]
 

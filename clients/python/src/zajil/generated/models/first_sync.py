@@ -19,7 +19,7 @@ class FirstSync(BaseModel):
     """
     What a phone gives the number after a pairing.
     """ # noqa: E501
-    history: FirstSyncState = Field(description="Its recent chats. `unknown` if version 0.3 has paired it.")
+    history: FirstSyncState = Field(description="Its recent chats. `unknown` if its pairing did not record them.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do while something is missing.")
     settings: FirstSyncState = Field(description="The settings of the phone. Without them, WhatsApp may refuse first contacts.")
     additional_properties: Dict[str, Any] = {}

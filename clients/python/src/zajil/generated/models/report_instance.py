@@ -21,8 +21,8 @@ class ReportInstance(BaseModel):
     The figures of one number.
     """ # noqa: E501
     figures: ReportFigures = Field(description="The figures of its messages in the period.")
-    instance: Optional[InstanceName] = Field(default=None, description="The number. It is `null` in a last row with results and costs that version 0.6 has kept only for a whole campaign of several numbers.")
-    is_deleted: StrictBool = Field(description="Whether the number was deleted. If version 0.3 or earlier deleted it, its name is empty.")
+    instance: Optional[InstanceName] = Field(default=None, description="The number. It is `null` in a last row with results and costs that are known only for a whole campaign of several numbers.")
+    is_deleted: StrictBool = Field(description="Whether the number was deleted. Its name is then empty if it was not kept.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["figures", "instance", "is_deleted"]
 

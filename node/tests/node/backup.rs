@@ -55,10 +55,10 @@ fn damaged_and_missing_files_have_different_exit_codes() {
         let good = fs::read(released(&format!("0.5/{kind}"))).unwrap();
         let (mut flipped, mut newer) = (good.clone(), good.clone());
         flipped[good.len() / 2] ^= 1;
-        newer[8] = 9;
+        newer[8] = 99;
         for (bytes, reason) in [
             (flipped.as_slice(), "checksum is wrong"),
-            (newer.as_slice(), "version 9"),
+            (newer.as_slice(), "has format 99"),
             (&good[..good.len() - 1], "ends early"),
             (&good[..0], "neither a backup nor an export"),
         ] {

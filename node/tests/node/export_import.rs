@@ -91,7 +91,7 @@ fn failed_import_prints_one_line_and_writes_nothing() {
     bytes[good.len() - 1] ^= 1;
     let flipped = try_import(&bytes);
     bytes.clone_from(&good);
-    bytes[8] = 2;
+    bytes[8] = 99;
     let newer = try_import(&bytes);
     let foreign = try_import(b"recipient,name\n");
     let missing = refused(here, &["import", "no", "--data-dir", "moved"]);
@@ -99,7 +99,7 @@ fn failed_import_prints_one_line_and_writes_nothing() {
 
     assert!(cut.contains("the export is damaged at frame"), "{cut}");
     assert!(flipped.contains("its checksum is wrong"), "{flipped}");
-    assert!(newer.contains("version 2; this program reads 1"), "{newer}");
+    assert!(newer.contains("the export has format 99"), "{newer}");
     assert_eq!(foreign, "zajil: bad is no export");
     assert!(
         missing.contains("cannot read no: No such file"),

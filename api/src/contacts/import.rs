@@ -93,7 +93,6 @@ async fn run(
     let options = ImportOptions {
         import: tag,
         updates_names: request.update_names == Some(true),
-        ..ImportOptions::default()
     };
     let detail = noes::audited(&request.no_means, request.unrecorded_noes);
     let report = |effect| match effect {

@@ -1,7 +1,10 @@
 //! The result of a campaign with its retries, one answer at a terminal and in a pipe, and
 //! a start time that has passed.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
 
 use super::names::Shop;
 use super::process::create_key;
@@ -37,7 +40,8 @@ fn mended(shop: &Shop) -> [String; 2] {
 
 /// Waits for the last receipts, after which no figure changes.
 fn await_read(shop: &Shop, messages: usize) {
-    let began = Instant::now();
+    let clock = SystemClock::new();
+    let began = clock.now();
     while shop
         .json("message list --status read")
         .as_array()
@@ -45,7 +49,7 @@ fn await_read(shop: &Shop, messages: usize) {
         != Some(messages)
     {
         assert!(
-            began.elapsed() < Duration::from_mins(1),
+            clock.now().since(began) < Duration::from_mins(1),
             "a message is not read"
         );
         std::thread::sleep(Duration::from_millis(100));
@@ -66,18 +70,18 @@ fn result_has_retries_but_no_follow_ups() {
     let shop = Shop::start();
     let [first, retry] = mended(&shop);
 
-    for access in [String::new(), format!("--key {}", create_key(shop.path()))] {
-        let screen = |command: String| shop.text(&format!("campaign {command} {access}"));
+    for access in [String::new(), format!(" --key {}", create_key(shop.path()))] {
+        let text = |command: String| shop.text(&format!("campaign {command}{access}"));
         for named in ["sale", &first, &retry] {
-            for option in ["", "--follow"] {
-                let shown = screen(format!("show {named} {option}"));
+            for option in ["", " --follow"] {
+                let shown = text(format!("show {named}{option}"));
                 assert!(shown.contains("cancelled 1"), "{shown}");
                 assert!(shown.contains("Follow-ups have their own"), "{shown}");
             }
-            let report = screen(format!("report {named}"));
+            let report = text(format!("report {named}"));
             assert_eq!(report.matches(",cancelled,").count(), 1, "{report}");
         }
-        let listed = screen("list".to_owned());
+        let listed = text("list".to_owned());
         assert!(line(&listed, &first).contains("cancelled 1"), "{listed}");
         assert!(!listed.contains(&retry), "{listed}");
     }

@@ -208,7 +208,7 @@ fn status_shows_the_backlog_and_why_it_waits() {
     let overview = result(folder.path(), &["status"]);
 
     assert!(
-        screen.starts_with("ready      yes\nnodes      live 1\n"),
+        screen.starts_with("ready    yes\nnodes    live 1\n"),
         "{screen}"
     );
     let line = screen.lines().find(|line| line.starts_with("my-instance"));

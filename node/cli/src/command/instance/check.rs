@@ -46,10 +46,13 @@ mod tests {
     #[test]
     fn failed_check_is_shown_with_its_remedy() {
         let checks = [
-            json!({ "name": "access_token", "ok": true, "message": "It is valid.", "remedy": null }),
-            json!({ "name": "webhook", "ok": false, "message": "No app is subscribed.",
+            json!({ "name": "access_token", "ok": true, "state": "done",
+                    "message": "It is valid.", "remedy": null }),
+            json!({ "name": "webhook", "ok": false, "state": "open",
+                    "message": "No app is subscribed.",
                     "remedy": "Set the callback URL in the Meta app." }),
-            json!({ "name": "hold", "ok": true, "message": "It waits.", "remedy": "Edit it." }),
+            json!({ "name": "hold", "ok": true, "state": "done", "message": "It waits.",
+                    "remedy": "Edit it." }),
         ];
 
         assert_eq!(

@@ -117,15 +117,15 @@ mod tests {
         };
 
         let expected = "\
-ready      yes
-nodes      live 1
-instances  close 1, open 6
-waiting    120
-today      sent 30
+ready    yes
+nodes    live 1
+numbers  close 1, open 6
+waiting  120
+today    sent 30
 
-instance  session  waiting  in flight  pace    problems
-sales     open     120      4          12/min
-support   close    0                           logged out
+number   session  waiting  in flight  pace    problems
+sales    open     120      4          12/min
+support  close    0                           logged out
 and 5 more: zajil number list
 
 webhook  URL                       undelivered  failing since  last failure  next attempt

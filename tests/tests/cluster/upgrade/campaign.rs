@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
-use serde_json::json;
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
 use tokio::time::sleep;
 use zajil_tests::batches::{RecipientFile, import_group};
 use zajil_tests::clock::Stopwatch;
@@ -27,9 +27,6 @@ const PEOPLE: Range<u32> = 0..600;
 
 /// The campaign needs a minute, so even a slow stop of three nodes leaves a part of it.
 const PACE: Pace = Pace::new(10.0, 2);
-
-/// The old version stores the STOP of this person, and Meta repeats it to the new one.
-const STOPS_EARLY: u32 = PEOPLE.end - 1;
 
 /// A cluster takes a shorter time without callbacks for a takeover, and lets marketing go on.
 const OUTAGE: Duration = seconds(25);
@@ -88,6 +85,10 @@ struct Campaign<'a> {
     customer: Customer,
     meta: &'a CloudApi,
     people: People,
+    /// The people in the order in which the campaign writes to them.
+    rows: Vec<u32>,
+    /// The person in the last row. The old version stores their STOP, and Meta repeats it later.
+    stops_early: u32,
 }
 
 impl<'a> Campaign<'a> {
@@ -99,26 +100,36 @@ impl<'a> Campaign<'a> {
             "name": "offer", "instance": instance, "channel_template": template,
             "audience": { "group_id": 1 }, "start_now": true,
         });
-        let campaign = Self {
-            path: customer.create_batch(&new).await,
+        let path = customer.create_batch(&new).await;
+        let has_begun = async || (meta.request_count() >= 30).then_some(());
+        until("the campaign sends", PATIENCE, has_begun).await;
+        let person = |message: &Value| {
+            let is_recipient = |person: &u32| message["recipient"] == phone_number(*person);
+            PEOPLE.into_iter().find(is_recipient)
+        };
+        let rows = Vec::from_iter(customer.list().await.iter().rev().filter_map(person));
+        let stops_early = *rows.last().context("the campaign has no rows")?;
+        let people = meta.people();
+        people.write(&[stops_early], "STOP", 0).await;
+        Ok(Self {
+            path,
             instance,
             customer: customer.clone(),
             meta,
-            people: meta.people(),
-        };
-        let has_begun = async || (meta.request_count() >= 30).then_some(());
-        until("the campaign sends", PATIENCE, has_begun).await;
-        campaign.people.write(&[STOPS_EARLY], "STOP", 0).await;
-        Ok(campaign)
+            people,
+            rows,
+            stops_early,
+        })
     }
 
     /// Lets the person whose row is next write STOP while no node runs. Returns that person.
     async fn miss_a_stop(&self) -> Result<u32> {
         sleep(OUTAGE).await;
         let reached = BTreeSet::from_iter(self.reached());
-        let mut waiting = PEOPLE.filter(|person| !reached.contains(&phone_number(*person)));
-        let next = waiting.next().unwrap_or(STOPS_EARLY);
-        ensure!(next < STOPS_EARLY, "the campaign ended before the upgrade");
+        let waits = |person: &u32| !reached.contains(&phone_number(*person));
+        let next = self.rows.iter().copied().find(waits);
+        let next = next.filter(|person| *person != self.stops_early);
+        let next = next.context("the campaign has ended before the upgrade")?;
         let status = self.people.write_once(&[next], "STOP", 0).await;
         ensure!(status.is_none(), "a STOP without a node got {status:?}");
         Ok(next)
@@ -132,7 +143,8 @@ impl<'a> Campaign<'a> {
         })
         .await;
         sleep(REPEAT_DELAY).await;
-        self.people.write(&[late, STOPS_EARLY], "STOP", 0).await;
+        let stopped = [late, self.stops_early];
+        self.people.write(&stopped, "STOP", 0).await;
 
         let count = u64::from(PEOPLE.end);
         let expected = json!(["finished", count - 2, 2]);
@@ -143,7 +155,7 @@ impl<'a> Campaign<'a> {
             (found == expected).then_some(()).ok_or(statuses.clone())
         })
         .await;
-        let others = PEOPLE.filter(|person| ![late, STOPS_EARLY].contains(person));
+        let others = PEOPLE.filter(|person| !stopped.contains(person));
         assert_eq!(self.reached(), Vec::from_iter(others.map(phone_number)));
         assert_eq!(self.customer.inbound().await.len(), 2);
         Ok(())

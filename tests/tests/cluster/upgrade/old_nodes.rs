@@ -23,6 +23,8 @@ use super::{ensure_refused, start_upgraded, stop};
 /// What a new node asks its operator to do while old nodes run.
 const ADVICE: &str = "Stop them all, and this node continues by itself";
 
+const SUBMITTED: &str = "zajil_transport_frames_total";
+
 /// Long enough for a node to lose its lease, get a new one and take over the shards of others.
 const TEMPTATION_TIME: Duration = LEASE_DURATION.saturating_mul(4);
 
@@ -91,9 +93,11 @@ async fn old_node_that_wakes_or_starts_afterwards_never_sends() -> Result<()> {
 
     // Node 2 wakes beside a new node, and node 3 when nobody else could send the backlog.
     cluster.thaw(2).await?;
+    let submitted = cluster.node(2).metric(SUBMITTED).await;
     sleep(TEMPTATION_TIME).await;
     await_sends(&cluster, &instances).await;
-    assert_eq!(cluster.owned_shards().await.get(&2), Some(&0));
+    assert!(submitted.is_some());
+    assert_eq!(cluster.node(2).metric(SUBMITTED).await, submitted);
     assert_eq!(cluster.node(2).get("/readyz").await.status, 503);
     stop(&mut cluster, &[1]).await?;
     let abandoned_at = wall_micros();

@@ -399,7 +399,6 @@ groups:
           description: The affected queues or shards have stopped. Search the log for `is missing in the database`, and repair the database.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildatamissing"
 
-      # A change that a node of version 0.7 began can be incomplete.
       - alert: ZajilInterruptedWritesStalled
         expr: zajil_cql_interrupted_writes_stalled > 0
         for: 5m

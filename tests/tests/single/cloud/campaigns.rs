@@ -103,7 +103,7 @@ async fn dropped_list_pauses_and_is_retried() -> Result<()> {
         Some(0)
     );
     assert_each_has_it_once(&scenario, 700);
-    let (_, report) = zajil_batch(&scenario, &["report", id]).await?;
+    let (_, report) = zajil_batch(&scenario, &["report", id, "--with-attempts=false"]).await?;
     // The report ends with the first row, which is on line 2 of the list.
     assert!(
         report.trim_end().ends_with(",dropped,135000,0,2,,,,,,,"),

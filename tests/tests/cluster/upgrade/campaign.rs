@@ -104,7 +104,7 @@ impl<'a> Campaign<'a> {
         let has_begun = async || (meta.request_count() >= 30).then_some(());
         until("the campaign sends", PATIENCE, has_begun).await;
         let person = |message: &Value| {
-            let is_recipient = |person: &u32| message["recipient"] == phone_number(*person);
+            let is_recipient = |person: &u32| message["recipient_number"] == phone_number(*person);
             PEOPLE.into_iter().find(is_recipient)
         };
         let rows = Vec::from_iter(customer.list().await.iter().rev().filter_map(person));

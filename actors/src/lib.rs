@@ -34,6 +34,7 @@ pub mod conversions;
 pub mod engine;
 pub mod fence;
 pub mod migration;
+pub mod migration_record;
 pub mod people;
 pub mod replies;
 pub mod reports;

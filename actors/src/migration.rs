@@ -9,32 +9,21 @@ use std::time::Duration;
 use zajil_model::migration::{MigrationRecord, Position, Stage};
 use zajil_model::time::Clock;
 use zajil_storage::transfer::wa_key_row_key;
-use zajil_storage::{Health, RowStore, Store, StoreError, Table};
+use zajil_storage::{Health, RowStore, Store, StoreError};
 use zajil_tasks::boxed;
 
 use crate::contacts::earlier::recount::ALL_INDEXED;
 use crate::engine::Engine;
 use crate::instance::restore_hold;
-use crate::rows::{Kept, Personal, TypedTable};
+use crate::migration_record::{EARLIER_TOTALS, RECORD, has_finished};
 use crate::runtime::duties::{Duties, DutyError, Round};
 use runner::{Outcome, Runner};
 use steps::{BEFORE_SERVING, WHILE_SERVING};
 use task::{OldData, Task};
 
-pub(crate) mod earlier;
 mod runner;
 mod steps;
 mod task;
-
-pub(crate) use steps::EARLIER_TOTALS;
-
-pub const RECORD: TypedTable<(), (), MigrationRecord> = TypedTable::new(
-    Table::Meta,
-    "last finished step of the migration",
-    Kept::Forever("a store has one such row"),
-    Personal::No,
-)
-.prefixed("migration");
 
 /// Pause after a failed step before a node serves. It is short, because all messages wait.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
@@ -116,16 +105,6 @@ pub async fn in_old_folder(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>) -> Ve
         damage.extend(step.run(&Task::new(data, None), &()).await.err());
     }
     damage
-}
-
-/// Whether a step that runs while the node serves is finished.
-pub(crate) async fn has_finished(store: &dyn RowStore, step: u32) -> Result<bool, StoreError> {
-    let record = RECORD.row((), ()).get_if_intact(store).await?;
-    Ok(record
-        .unwrap_or_default()
-        .position(Stage::WhileServing)
-        .finished
-        >= step)
 }
 
 async fn resume(engine: Engine) -> Result<Round, DutyError> {

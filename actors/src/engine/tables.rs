@@ -14,7 +14,6 @@ use crate::account_deletion::Owner::{
     ReadBy,
 };
 use crate::account_deletion::owner::{of_journal_entry, of_unsent_event};
-use crate::migration::earlier as marks;
 pub use crate::rows::{
     Age, Carry, Declaration, Export, Kept, KeyPattern, OnErasure, Personal, Shape, Sweep, Sweeper,
     Swept, Versions, carry_of,
@@ -24,7 +23,8 @@ use crate::runtime::duties::Duty as _;
 use crate::{
     account_deletion, audit, batch, callbacks, channel, contacts, conversions, daily_limit,
     devices, directory, drafts, feed, holders, idempotency, identity, inbound, instance, key_quota,
-    marketing_cap, media, migration, opt_outs, people, reports, restore, rows, runtime, webhooks,
+    marketing_cap, media, migration_record, opt_outs, people, reports, restore, rows, runtime,
+    webhooks,
 };
 
 /// Returns the tables of all features, and those that the stores write for themselves.
@@ -218,8 +218,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
         runtime::duties::damaged::SET_ASIDE.declaration,
         Exempt("they cannot be read, and expire"),
     ),
-    (marks::FORMAT_3.declaration, Nobody),
-    (marks::FORMAT_4.declaration, Nobody),
+    (migration_record::earlier::FORMAT_3.declaration, Nobody),
+    (migration_record::earlier::FORMAT_4.declaration, Nobody),
     (webhooks::delivery_log::BLOCKS.declaration, InPartition),
     (webhooks::delivery_log::LARGE.declaration, InPartition),
     (webhooks::list::VERSIONS.declaration, InPartition),
@@ -287,8 +287,11 @@ const SETTINGS: &[(Declaration, Owner)] = &[
 ];
 
 const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
-    (marks::CONTACT_GATES.declaration, Nobody),
-    (marks::CONTACT_WRITER.declaration, Nobody),
+    (migration_record::earlier::CONTACT_GATES.declaration, Nobody),
+    (
+        migration_record::earlier::CONTACT_WRITER.declaration,
+        Nobody,
+    ),
     (contacts::earlier::recount::ALL_INDEXED.declaration, Nobody),
     (
         contacts::earlier::recount::ALL_RECOUNTED.declaration,
@@ -309,7 +312,10 @@ const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
 const BOOKKEEPING: &[(Declaration, Owner)] = &[
     (DATED_PARTITIONS.declaration, Nobody),
     (account_deletion::progress::PROGRESS.declaration, Nobody),
-    (marks::ATTEMPTS_CONVERTED.declaration, Nobody),
+    (
+        migration_record::earlier::ATTEMPTS_CONVERTED.declaration,
+        Nobody,
+    ),
     (batch::refused::EXPIRED.declaration, InPartition),
     (batch::restore::MARKED.declaration, Nobody),
     (batch::totals::COPIED.declaration, InPartition),
@@ -323,7 +329,7 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
     (instance::restore_hold::WRITTEN_OFF.declaration, Nobody),
     (instance::uptime::UPTIME.declaration, Nobody),
     (key_quota::actor::RESERVATIONS.declaration, InPartition),
-    (migration::RECORD.declaration, Nobody),
+    (migration_record::RECORD.declaration, Nobody),
     (restore::rows::BASE.declaration, UNTIL_RELEASE),
     (runtime::barrier_log::ENDS.declaration, Nobody),
     (
@@ -361,12 +367,15 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
         runtime::shard_router::ownership_store::earlier::SINGLE_OWNERS.declaration,
         Nobody,
     ),
-    (marks::ABSENT_SINCE.declaration, Nobody),
-    (marks::UPGRADED.declaration, Nobody),
-    (marks::FORMAT_5.declaration, Nobody),
-    (marks::FORMAT_6.declaration, Nobody),
-    (marks::FORMAT_7.declaration, Nobody),
-    (marks::REPLIES_INDEXED.declaration, Nobody),
+    (migration_record::earlier::ABSENT_SINCE.declaration, Nobody),
+    (migration_record::earlier::UPGRADED.declaration, Nobody),
+    (migration_record::earlier::FORMAT_5.declaration, Nobody),
+    (migration_record::earlier::FORMAT_6.declaration, Nobody),
+    (migration_record::earlier::FORMAT_7.declaration, Nobody),
+    (
+        migration_record::earlier::REPLIES_INDEXED.declaration,
+        Nobody,
+    ),
 ];
 
 /// Each of [`META_ROWS`], such as the epoch of a store or the hold after a restore.

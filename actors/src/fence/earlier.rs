@@ -28,7 +28,7 @@ pub const STAGE: TypedTable<(), (), Stage> =
     TypedTable::new(Table::Members, "stage of the fence", KEPT, Personal::No);
 
 /// Replaces a lease. An earlier node can neither renew it nor join again, because it changes only a
-/// row that it has decoded. It logs this text as an invalid lease.
+/// row that it has decoded.
 const FENCED: &str = "the cluster has format 9: upgrade this node";
 
 const _: () = assert!(

@@ -12,9 +12,9 @@ use zajil_model::cluster::lease::{EXPIRY_TIMEOUT, RENEW_INTERVAL};
 use zajil_model::migration::{MigrationRecord, Position, Stage};
 use zajil_storage::{StoreError, WriteResult};
 
-use super::RECORD;
 use super::steps::{self, Step};
 use super::task::{OldData, Task};
+use crate::migration_record::RECORD;
 use crate::rows::Version;
 
 /// Interval at which a node looks at the record while another one runs the steps.

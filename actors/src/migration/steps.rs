@@ -7,11 +7,12 @@
 use zajil_model::migration::Position;
 use zajil_storage::StoreError;
 
-use super::earlier::{ATTEMPTS_CONVERTED, REPLIES_INDEXED};
 use super::task::{Task, Work};
 use crate::contacts::earlier::recount::ALL_RECOUNTED;
 use crate::engine::Engine;
 use crate::inbound::without_taps;
+use crate::migration_record::EARLIER_TOTALS;
+use crate::migration_record::earlier::{ATTEMPTS_CONVERTED, REPLIES_INDEXED};
 use crate::rows::TypedTable;
 use crate::runtime::shard_router::merge_singles;
 use crate::{batch, directory, inbound, marketing_cap, opt_outs};
@@ -65,8 +66,6 @@ pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
         keep_totals,
     ),
 ];
-
-pub(crate) const EARLIER_TOTALS: u32 = 12;
 
 /// `C` is what the step gets besides the store.
 pub(super) struct Step<C> {

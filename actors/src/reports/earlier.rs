@@ -18,7 +18,7 @@ use super::kept::{EARLIER, EARLIER_SIMULATED, KEPT_DAYS};
 use crate::batch::BatchRecord;
 use crate::batch::store::BATCHES;
 use crate::batch::totals::TOTALS;
-use crate::migration;
+use crate::migration_record::{EARLIER_TOTALS, has_finished};
 use crate::rows::SCAN_ROWS;
 
 impl Reports {
@@ -45,7 +45,7 @@ impl Reports {
         account: AccountId,
     ) -> Result<BTreeMap<(Day, u16), Breakdown>, StoreError> {
         let mut found = BTreeMap::<(Day, u16), Breakdown>::new();
-        if migration::has_finished(self.store(), migration::EARLIER_TOTALS).await? {
+        if has_finished(self.store(), EARLIER_TOTALS).await? {
             return Ok(found);
         }
         let mut scan = BATCHES.scan(account);

@@ -14,7 +14,9 @@ const NUMBERS: &str = "number of an instance";
 const CHANNELS: [&str; 3] = ["cloud\0", "simulator\0", "web\0"];
 
 /// A scan of one of these tables also reads the rows of the other, and its code expects that.
-const SHARING_PARTITIONS: [[&str; 2]; 5] = [
+const SHARING_PARTITIONS: [[&str; 2]; 6] = [
+    // The stage is there on purpose: it makes the list unreadable for an earlier version.
+    ["earlier member", "stage of the fence"],
     ["owner of a group of shards", "owner of a shard"],
     ["channel's id of a message", "id of a message"],
     ["file", "space of the files of an account"],

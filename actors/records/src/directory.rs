@@ -33,7 +33,7 @@ pub mod campaign_settings;
 pub mod channel_templates;
 pub mod channel_warnings;
 pub mod deleted_instances;
-pub mod earlier;
+mod earlier;
 mod instance_count;
 pub mod instances;
 pub mod records;

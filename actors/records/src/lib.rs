@@ -9,6 +9,7 @@ pub mod channel;
 pub mod channel_management;
 pub mod directory;
 pub mod drafts;
+pub mod earlier;
 pub mod feed;
 pub mod idempotency;
 pub mod identity;

@@ -4,6 +4,7 @@
 //! be safe to repeat and to interrupt, and must not fail because of a single damaged row. Do not
 //! rewrite messages, logs or rows that expire: they keep their readers.
 
+use zajil_actors_records::earlier::settle_ambiguous_scope;
 use zajil_model::migration::Position;
 use zajil_storage::StoreError;
 
@@ -36,9 +37,7 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
         6,
         "setting what words such as \"cancel\" stop",
         |task, ()| {
-            task.each_account(|store, account, now| {
-                directory::earlier::settle_ambiguous_scope(store, account, now)
-            })
+            task.each_account(|store, account, now| settle_ambiguous_scope(store, account, now))
         },
     ),
     Step::new(7, "linking retries and follow-ups", |task, ()| {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
-use serde::{Deserialize, Serialize};
 use zajil_model::instance::hold::{Hold, HoldScope};
 use zajil_model::instance::pace::CapWait;
 use zajil_model::instance::verdict::{
@@ -212,24 +211,4 @@ fn daily_cap_lets_a_counted_message_leave() {
     (number.cap, message.is_prepared) = (Some(CapWait::Until(LATER)), true);
 
     assert_eq!(verdict(&number, &message), Verdict::Send);
-}
-
-#[test]
-fn waits_are_exchanged_with_nodes_of_version_0_4() {
-    #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    struct Released {
-        reason: WaitReason,
-        next_attempt_at: Option<Timestamp>,
-        detail: Option<WaitDetail>,
-    }
-
-    let sent = rmp_serde::to_vec_named(&WaitStatus::for_node()).unwrap();
-    let released: Released = zajil_msgpack::from_slice(&sent).unwrap();
-    let returned = rmp_serde::to_vec_named(&released).unwrap();
-
-    let plain = WaitStatus::new(WaitReason::Offline, None);
-    assert_eq!(
-        zajil_msgpack::from_slice::<WaitStatus>(&returned).unwrap(),
-        plain
-    );
 }

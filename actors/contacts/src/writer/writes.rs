@@ -1,7 +1,6 @@
 //! Turns what a block has changed into the writes of one step.
 //!
-//! The writes name the values that they expect. An append ignores these conditions, and only the
-//! [earlier way](crate::earlier) of writing needs them.
+//! Some writes have conditions, which an append ignores.
 
 use std::collections::BTreeMap;
 

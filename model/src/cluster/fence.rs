@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::lease::{LeaseMonitor, LeaseRow, NodeId, NodeState};
 use crate::time::Mono;
 
-/// How far the fence has come. An earlier node logs the stored text as an invalid member.
+/// How far the fence has come. The stored texts are for people who look at the row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
     #[serde(rename = "the upgrade to format 9 has begun: stop this node")]

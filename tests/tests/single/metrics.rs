@@ -378,10 +378,7 @@ async fn metrics_of_single_instances_are_filtered_and_limited() -> Result<()> {
     assert_eq!(figures(&node, "state=close").await, Vec::<String>::new());
     let only = figures(&node, &format!("instance={own}")).await;
     assert_eq!(only.len(), 1);
-    assert!(
-        only[0].contains("name=\"quoted \\\"name\\\"\""),
-        "{only:?}"
-    );
+    assert!(only[0].contains("name=\"quoted \\\"name\\\"\""), "{only:?}");
     let refused = node.get("/metrics/instances?limit=1001").await;
     assert_eq!(refused.status, 422);
     Ok(())

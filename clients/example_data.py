@@ -166,7 +166,11 @@ def cancel_reply(listed_at: str) -> Need:
     def write(scene: Scene) -> None:
         person = scene.example.body["phone_number"]
         scene.node.meta.post("/inbound", {"from": person, "text": "Cancel"})
-        scene.wait_until(listed_at, lambda page: page["data"])
+        # The text shows that the reply is stored. Until then, Meta would repeat its callback, and
+        # it could reach the account of the next example.
+        scene.wait_until(
+            listed_at, lambda page: any(one["text"] for one in page["data"])
+        )
 
     return write
 

@@ -9,7 +9,9 @@ use zajil_actors_runtime::rows::read_all;
 use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::id::AccountId;
 use zajil_model::message::Purpose;
-use zajil_model::opt_outs::suppression::{Decision, OptOutRequest, PersonRequests, Wish};
+use zajil_model::opt_outs::suppression::{
+    Decision, OptOutRequest, OptOutState, PersonRequests, Wish,
+};
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -33,11 +35,8 @@ impl OptOuts {
         account: AccountId,
         address: &Address,
     ) -> Result<Option<PossibleOptOut>, StoreError> {
-        let (consent, requests) = self.list.read(account, address).await?;
-        let Some(latest) = requests
-            .iter()
-            .rfind(|request| consent.is_undecided(request))
-        else {
+        let (_, requests) = self.list.read(account, address).await?;
+        let Some(latest) = undecided(&requests).next_back() else {
             return Ok(None);
         };
         // The text of the latest may have arrived, while an earlier reply still waits.
@@ -96,8 +95,9 @@ impl OptOuts {
     ) -> Result<Option<Barrier>, EngineError> {
         let mut requests = Vec::new();
         for address in self.identity.addresses_of(account, address).await? {
-            let undecided = self.undecided(account, &address).await?.into_iter();
-            requests.extend(undecided.map(|possible| decision.request(possible, source)));
+            let (_, stored) = self.list.read(account, &address).await?;
+            let waiting = undecided(&stored).cloned();
+            requests.extend(waiting.map(|possible| decision.request(possible, source)));
         }
         if requests.is_empty() {
             return Ok(None);
@@ -157,15 +157,16 @@ impl OptOuts {
             .sum();
         self.node.metrics.gauges.set_possible_opt_outs(count);
     }
+}
 
-    /// An address can have the same possible opt-out as its own request and as a copy.
-    async fn undecided(
-        &self,
-        account: AccountId,
-        address: &Address,
-    ) -> Result<Vec<OptOutRequest>, StoreError> {
-        let (consent, mut requests) = self.list.read(account, address).await?;
-        requests.retain(|request| consent.is_undecided(request));
-        Ok(requests)
-    }
+/// Returns the possible opt-out among the stored requests of an address. It can be there twice, as
+/// the address's own request and as a copy.
+///
+/// The opt-outs in memory are not asked. They may know a later reply that is not stored yet, and
+/// the person would then seem to have none.
+fn undecided(stored: &[OptOutRequest]) -> impl DoubleEndedIterator<Item = &OptOutRequest> {
+    let consent = OptOutState::of_all(stored);
+    stored
+        .iter()
+        .filter(move |request| consent.is_undecided(request))
 }

@@ -304,3 +304,30 @@ async fn possible_opt_out_and_the_accounts_choice_reach_all_nodes() {
     assert!(decided.await.unwrap().unwrap().is_confirmed());
     assert_stopped(false).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn possible_opt_out_can_be_decided_while_a_later_reply_is_not_stored_yet() {
+    let Fixture {
+        cluster,
+        instance,
+        nodes,
+    } = Fixture::new().await;
+    let (account, anna) = (instance.account, ANNA.parse().unwrap());
+    let (engine, sender) = (cluster.engine(nodes[1]), person(Some(ANNA), None));
+    sleep(Duration::from_secs(60)).await;
+    let first = written(&sender, "wrong number", cluster.clock.now());
+    report(engine, &instance, [first]).await.unwrap();
+    sleep(Duration::from_secs(5)).await;
+    let (opt_outs, wish) = (engine.opt_outs(), Wish::PossibleStop(None));
+    let later = OptOutRequest::of_person(&sender, wish, REPLY, cluster.clock.now());
+    opt_outs.spread_early(account, Vec::from_iter(later));
+
+    let shown = opt_outs.possible(account, &anna).await.unwrap().unwrap();
+    let decided = opt_outs.decide(account, &anna, Decision::Dismiss, "api");
+
+    let text = shown.reply.unwrap().message.text;
+    assert_eq!(text.as_deref(), Some("wrong number"));
+    assert!(decided.await.unwrap().unwrap().is_confirmed());
+    let set = opt_outs.list().suppressions(account).await.unwrap();
+    assert!(set.suppresses(&anna, Purpose::Marketing), "the later reply");
+}

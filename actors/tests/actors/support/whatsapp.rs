@@ -41,6 +41,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
     pub(crate) id: MessageId,
+    pub(crate) instance: InstanceId,
     pub(crate) wa_id: WaId,
     pub(crate) attempt: u8,
     pub(crate) recipient: Phone,
@@ -221,10 +222,11 @@ impl WhatsApp {
         self.inside.lock().crashed_nodes.contains(&self.node)
     }
 
-    fn frame(&self, outbound: &Outbound) -> Frame {
+    fn frame(&self, instance: InstanceId, outbound: &Outbound) -> Frame {
         let message = outbound.message.get();
         Frame {
             id: message.id(),
+            instance,
             wa_id: outbound.wa_id,
             attempt: outbound.attempt,
             recipient: message.message().recipient.phone().unwrap(),
@@ -248,7 +250,7 @@ impl Session {
     fn submit_now(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         let mut records: Vec<_> = frames
             .iter()
-            .map(|frame| self.whatsapp.frame(frame))
+            .map(|frame| self.whatsapp.frame(self.instance, frame))
             .collect();
         let is_poison = |frame: &Frame| {
             self.whatsapp

@@ -136,13 +136,22 @@ fn totals(report: &PeriodReport) -> String {
 
 fn table(title: &str, rows: &[TableRow]) -> String {
     let mut header = vec![title.to_owned()];
-    let first = rows.first().map(|row| cells(&row.figures));
-    let titles = first.unwrap_or_default().into_iter();
+    // Numbers count failed attempts, so their sum must not count people.
+    let counts_people = rows
+        .first()
+        .is_some_and(|row| row.figures.not_reached.is_some());
+    let cells_of = |row: &TableRow| {
+        cells(&ReportFigures {
+            not_reached: row.figures.not_reached.filter(|_| counts_people),
+            ..row.figures.clone()
+        })
+    };
+    let titles = rows.first().map_or_default(cells_of).into_iter();
     header.extend(titles.map(|(title, _)| title));
     let mut lines = vec![header];
     for row in rows {
         let mut line = vec![shown(&row.name)];
-        line.extend(cells(&row.figures).into_iter().map(|(_, value)| value));
+        line.extend(cells_of(row).into_iter().map(|(_, value)| value));
         lines.push(line);
     }
     output::grid(&lines)
@@ -189,6 +198,24 @@ fn sums(amounts: &[ReportAmount]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sum_of_a_table_counts_what_its_rows_count() {
+        let row = |name: &str, not_reached| TableRow {
+            name: name.to_owned(),
+            id: String::new(),
+            figures: ReportFigures {
+                not_reached,
+                ..ReportFigures::default()
+            },
+        };
+
+        let of_numbers = table("number", &[row("shop", None), row("Total", Some(9))]);
+        let of_campaigns = table("campaign", &[row("sale", Some(0)), row("Total", Some(9))]);
+
+        assert!(!of_numbers.contains('9'), "{of_numbers}");
+        assert!(of_campaigns.contains('9'), "{of_campaigns}");
+    }
 
     #[test]
     fn sums_are_rounded_and_keep_their_currencies_apart() {

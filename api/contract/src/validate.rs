@@ -244,7 +244,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
             return;
         };
         for (name, value) in std::mem::take(&mut self.members) {
-            match timing.refusal(&name).filter(|_| !value.is_blank()) {
+            match timing.refusal(&name, &value) {
                 Some(refusal) => self.error(&name, refusal),
                 None => self.members.push((name, value)),
             }
@@ -263,6 +263,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 
     /// Refuses the remaining fields, where ignoring one would do harm.
     pub fn refuse_others(&mut self, error: &Problem) {
+        self.refuse_timing();
         for (name, _) in std::mem::take(&mut self.members) {
             self.error(&name, error.clone());
         }
@@ -385,8 +386,9 @@ pub fn parameters<T>(
 /// Checks the query of a route that sends or schedules, but has no parameters.
 pub fn unread_parameters(pairs: &[(String, String)], timing: Timing) -> Result<(), InvalidRequest> {
     let mut report = ValidationReport::default();
-    for (name, _) in pairs.iter().filter(|(_, value)| !value.is_empty()) {
-        report.add_all(timing.refusal(name).map(|refusal| refusal.in_field(name)));
+    for (name, value) in pairs {
+        let refusal = timing.refusal(name, &JsonValue::Text(value.into()));
+        report.add_all(refusal.map(|refusal| refusal.in_field(name)));
     }
     report.into_warnings().map(drop)
 }

@@ -357,6 +357,12 @@ fn read_draft_start(form: &mut ObjectReader<'_, '_>) -> DraftStart {
         form.error("campaign", problem::required());
     }
     let campaign = form.nested("campaign", read_draft_trial);
+    let batch = campaign
+        .as_ref()
+        .and_then(|campaign| campaign.batch.as_ref());
+    if batch.is_some_and(|batch| batch.start_now == Some(false) && batch.start_at.is_none()) {
+        form.error("campaign.batch.start_now", problem::draft_starts_now());
+    }
     DraftStart {
         campaign,
         ..DraftStart::read(form)

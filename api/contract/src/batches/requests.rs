@@ -187,13 +187,6 @@ pub(super) fn read_replacement(form: &mut ObjectReader<'_, '_>) -> BatchReplacem
     } else if texts == 0 && form.has("media") {
         form.error("media", problem::file_needs_text());
     }
-    form.refuse_timing();
-    read_strictly(form)
-}
-
-/// Refuses unknown fields, because the start of a campaign cannot be undone.
-pub(super) fn read_start(form: &mut ObjectReader<'_, '_>) -> BatchStart {
-    form.refuse_timing();
     read_strictly(form)
 }
 

@@ -13,7 +13,6 @@ use super::{
     BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview,
     PreviewRequest, RetryPreview, TemplateAcceptance, TestMessage, read_added_audience,
     read_audience_preview, read_batch_change, read_new_batch, read_replacement, read_retry,
-    read_start,
 };
 use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
@@ -80,7 +79,7 @@ routes! {
         query_rule: |_, form| form.refuse_others(&problem::timing_misplaced()),
         body: BatchStart,
         body_kind: OptionalJson,
-        read_with: read_start,
+        read_with: read_strictly,
         returns: BatchDetail,
         message: "Campaign started",
         reference: "Batches" [
@@ -122,7 +121,7 @@ routes! {
     ResumeBatch {
         resume_batch: POST "/batches/{id}/resume",
         access: KeyOrUser(Grant::SEND, Sender),
-        timing: Stored,
+        timing: AtOnce,
         audit: BatchResumed,
         path: [id: BatchId],
         returns: BatchDetail,
@@ -140,7 +139,7 @@ routes! {
     AcceptBatchTemplate {
         accept_batch_template: POST "/batches/{id}/accept-template",
         access: KeyOrUser(Grant::SEND, Sender),
-        timing: Stored,
+        timing: AtOnce,
         audit: BatchUpdated,
         path: [id: BatchId],
         body: TemplateAcceptance,
@@ -330,7 +329,7 @@ routes! {
         renew_batch: POST "/batches/{id}/renew",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
-        timing: Stored,
+        timing: AtOnce,
         adds_data: true,
         audit: BatchUpdated,
         path: [id: BatchId],

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use heck::ToSnakeCase as _;
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::rate::BatchRate;
 use zajil_model::people::phone::Country;
@@ -17,21 +18,20 @@ use crate::validate::typed::Setting;
 const OTHER_NAMES: [(&str, &str); 6] = [
     (
         "start_at",
-        "start_time start_date start_after send_after send_later not_before run_at resume_at \
-        schedule_date scheduled_date scheduled_on scheduled_publish_time when delay delay_ms \
-        delay_seconds delay_minutes delay_hours delay_days delay_until deliver_after \
-        delivery_time scheduled_datetime scheduled_send_time execute_at begin_at launch_at",
+        "send_at start_time start_date start_after send_after not_before when at time datetime \
+        start hold_until",
     ),
     ("deadline", "finish_by"),
     (
         "sending_hours",
         "hours quiet_hours send_hours business_hours working_hours delivery_hours \
-        allowed_hours opening_hours quiet_time sending_times sending_window send_window \
-        delivery_window time_window windows time_zone fallback_time_zone except_dates",
+        allowed_hours opening_hours active_hours quiet_time sending_times sending_window \
+        send_window delivery_window time_window windows time_zone tz fallback_time_zone \
+        except_dates",
     ),
     (
         "end_at",
-        "end end_time end_date stop_at expires_at send_until until",
+        "end end_time end_date stop_at expires_at send_until until valid_until validity_period",
     ),
     (
         "rate",
@@ -43,6 +43,15 @@ const OTHER_NAMES: [(&str, &str); 6] = [
         "auto_stop pause_rules failed_percent limited_percent opt_out_percent",
     ),
 ];
+
+/// One of the first words before one of the second names a start, as in `send_in` or `deliveryDate`.
+const ACTS_AND_TIMES: [&str; 2] = [
+    "send sending start deliver delivery dispatch run begin launch execute publish resume remind",
+    "at on in after later date datetime time timestamp",
+];
+
+/// A word that begins like this names a start too, as in `scheduled_send_at` or `delay_sec`.
+const STEMS_OF_LATER: [&str; 4] = ["schedul", "delay", "defer", "postpon"];
 
 /// Shorter names are one letter away from ordinary words, as `rate` is from `date`.
 const TYPOS_FROM: usize = 5;
@@ -83,13 +92,28 @@ impl RuleFields {
 /// Returns the time or rule that an unknown field probably means. If that were ignored, the campaign
 /// would send at once, and at full speed.
 pub fn meant_by(field: &str) -> Option<&'static str> {
+    if names_a_start(field) {
+        return Some("start_at");
+    }
     let letters = |name: &str| name.to_lowercase().replace(['_', '-', ' '], "");
-    let field = letters(field);
+    let given = letters(field);
     let is_like = |name: String| {
         let typos = name.len() / TYPOS_FROM;
-        field.len().abs_diff(name.len()) <= typos && strsim::osa_distance(&field, &name) <= typos
+        given.len().abs_diff(name.len()) <= typos && strsim::osa_distance(&given, &name) <= typos
     };
     let is_meant =
         |(rule, others): &(&str, &str)| others.split(' ').chain([*rule]).map(letters).any(is_like);
     OTHER_NAMES.into_iter().find(is_meant).map(|(rule, _)| rule)
+}
+
+fn names_a_start(field: &str) -> bool {
+    let field = field.to_snake_case();
+    let words = Vec::from_iter(field.split('_'));
+    let is_in = |list: &str, word: &str| list.split(' ').any(|known| known == word);
+    let [acts, times] = ACTS_AND_TIMES;
+    let is_later = |word: &&str| STEMS_OF_LATER.iter().any(|stem| word.starts_with(stem));
+    let is_start = |[act, time]: &[&str; 2]| is_in(acts, act) && is_in(times, time);
+    // `schedule_id` refers to something of the caller's own.
+    words.last() != Some(&"id")
+        && (words.iter().any(is_later) || words.array_windows().any(is_start))
 }

@@ -8,10 +8,18 @@ use zajil_lists::is_time_of_sending;
 use zajil_model::contacts::column::is_among;
 use zajil_model::problem::{self, Problem};
 
+use super::field::boolean;
 use crate::batches::meant_by;
+use crate::json::JsonValue;
 
 /// Fields that ask for a trial, which cannot mean "send now" either.
-const TRIALS: [&str; 2] = ["dry_run", "validate_only"];
+const TRIALS: [&str; 4] = ["dry_run", "validate_only", "draft", "test"];
+
+/// Fields that ask for a later time with the value `false`.
+const SWITCHES_FOR_NOW: [&str; 4] = ["send_now", "start_now", "immediate", "immediately"];
+
+/// Objects whose fields speak of the request. Others, such as `metadata`, may have any times.
+const GROUPS_OF_OPTIONS: [&str; 3] = ["options", "settings", "config"];
 
 /// Where a route that sends or schedules gets its time from. All refuse the same fields, and this
 /// decides the remedy that the error names.
@@ -28,8 +36,25 @@ pub enum Timing {
 }
 
 impl Timing {
-    /// Returns the error for an unknown field if it is about timing.
-    pub(super) fn refusal(self, field: &str) -> Option<Problem> {
+    /// Returns the error for an unknown field if it is about timing, and asks for something. Values
+    /// such as those of `"dry_run": false` and `"delay": 0` mean "send now".
+    pub(super) fn refusal(self, field: &str, value: &JsonValue<'_>) -> Option<Problem> {
+        let is_false = || boolean(value.clone()) == Ok(false);
+        match value {
+            JsonValue::Object(members) if is_among(field, &GROUPS_OF_OPTIONS) => {
+                let mut members = members.iter();
+                members.find_map(|(name, value)| self.refusal(name, value))
+            }
+            _ if is_among(field, &SWITCHES_FOR_NOW) => {
+                self.refusal_of("not_before").filter(|_| is_false())
+            }
+            _ => self
+                .refusal_of(field)
+                .filter(|_| !value.is_blank() && !is_false()),
+        }
+    }
+
+    fn refusal_of(self, field: &str) -> Option<Problem> {
         if is_among(field, &TRIALS) {
             return Some(problem::dry_run_not_offered());
         }
@@ -63,7 +88,7 @@ mod tests {
 
     #[test]
     fn remedy_depends_on_the_route() {
-        let of_hours = |timing: Timing| timing.refusal("quietHours").unwrap();
+        let of_hours = |timing: Timing| timing.refusal_of("quietHours").unwrap();
 
         let hours = "sending_hours";
         assert_eq!(
@@ -83,9 +108,47 @@ mod tests {
 
     #[test]
     fn ordinary_fields_are_not_about_timing() {
-        for field in ["colour", "date", "order_id", "created_at", "ttl_seconds"] {
-            assert_eq!(Timing::OfMessage.refusal(field), None, "{field}");
+        let fields = "colour date order_id created_at ttl_seconds delivery_type relay due_date \
+            schedule_id send_invoice sender";
+        for field in fields.split(' ') {
+            assert_eq!(Timing::OfMessage.refusal_of(field), None, "{field}");
         }
+    }
+
+    #[test]
+    fn guessed_names_for_a_later_time_point_to_send_at() {
+        let fields = "send_in sendDateTime send_at_utc send_att scheduled_at_utc Scheduled-Send-At \
+            delay delay_sec delayed start_on deliver_on delivery_time dispatchAt run_at postponed \
+            sending_date at";
+        for field in fields.split(' ') {
+            let refusal = Timing::OfMessage.refusal_of(field);
+            assert_eq!(
+                refusal,
+                Some(problem::other_time_field("send_at")),
+                "{field}"
+            );
+        }
+    }
+
+    #[test]
+    fn value_that_asks_for_nothing_passes() {
+        let is_refused = |field, value| Timing::AtOnce.refusal(field, &value).is_some();
+
+        assert!(is_refused("dry_run", JsonValue::Bool(true)));
+        assert!(is_refused("delay", JsonValue::Whole(60)));
+        assert!(is_refused("send_now", JsonValue::Bool(false)));
+        assert!(!is_refused("send_now", JsonValue::Bool(true)));
+        assert!(!is_refused("dry_run", JsonValue::Bool(false)));
+        assert!(!is_refused("delay", JsonValue::Text("0".into())));
+    }
+
+    #[test]
+    fn time_among_unknown_options_is_refused() {
+        let object = JsonValue::Object(vec![("delay".into(), JsonValue::Whole(60))]);
+
+        let refusals = ["options", "metadata"].map(|name| Timing::AtOnce.refusal(name, &object));
+
+        assert_eq!(refusals, [Some(problem::timing_not_offered()), None]);
     }
 
     #[test]

@@ -86,6 +86,20 @@ async fn resume_with_a_time_leaves_the_campaign_paused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn draft_that_should_not_start_now_needs_a_time() {
+    let server = TestServer::new().await;
+    let created = server.dashboard("POST", "/drafts", json!({})).await;
+    let start = format!("/drafts/{}/start", created.data()["id"]);
+    let batch = json!({
+        "name": "Autumn", "instance": "my-instance", "content": "Hello", "start_now": false,
+    });
+
+    let refused = server.dashboard("POST", &start, json!({ "campaign": { "batch": batch } }));
+
+    assert_eq!(refused.await.invalid_fields(), ["campaign.batch.start_now"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn message_refuses_the_rules_of_campaigns() {
     let server = TestServer::new().await;
 

@@ -81,8 +81,14 @@ pub fn while_serving(engine: &Engine, duties: &Duties) {
 
 /// Converts the old folder of a carry-over as far as it can, and returns why steps have failed.
 /// The node derives from the carried rows what the later steps would add.
+///
+/// # Errors
+/// Nothing can be written to the folder, so no step has run.
 #[boxed]
-pub async fn in_old_folder(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>) -> Vec<StoreError> {
+pub async fn in_old_folder(
+    store: &Arc<dyn Store>,
+    clock: &Arc<dyn Clock>,
+) -> Result<Vec<StoreError>, StoreError> {
     let data = OldData {
         store,
         clock,
@@ -96,15 +102,13 @@ pub async fn in_old_folder(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>) -> Ve
         .position(Stage::BeforeServing);
     let (due, mut damage) = (steps::behind(BEFORE_SERVING, position), Vec::new());
     // An earlier version would misread the converted rows.
-    if !due.is_empty()
-        && let Err(error) = store.raise_format().await
-    {
-        return vec![error];
+    if !due.is_empty() {
+        store.raise_format().await?;
     }
     for step in due {
         damage.extend(step.run(&Task::new(data, None), &()).await.err());
     }
-    damage
+    Ok(damage)
 }
 
 async fn resume(engine: Engine) -> Result<Round, DutyError> {

@@ -16,7 +16,7 @@ use crate::migration_record::EARLIER_TOTALS;
 use crate::migration_record::earlier::{ATTEMPTS_CONVERTED, REPLIES_INDEXED};
 use crate::rows::TypedTable;
 use crate::runtime::shard_router::merge_singles;
-use crate::{batch, directory, inbound, marketing_cap, opt_outs};
+use crate::{batch, inbound, marketing_cap, opt_outs};
 
 /// All nodes wait for these steps, so their time must not grow with the messages or the contacts of
 /// the last release.
@@ -118,11 +118,14 @@ pub(super) fn last<C>(steps: &[Step<C>]) -> u32 {
 fn finish_writes<'a>(task: &'a Task<'a>, (): &'a ()) -> Work<'a> {
     Box::pin(async move {
         let open = || StoreError::io("finish interrupted writes", "one is still open");
-        task.rows()
-            .finish_open_writes()
-            .await?
-            .then_some(())
-            .ok_or_else(open)
+        match task.rows().finish_open_writes().await {
+            // The store goes on reporting it, and can work without it.
+            Err(error @ StoreError::Corrupt { .. }) => {
+                tracing::error!(%error, "an interrupted write is damaged, and stays unfinished");
+                Ok(())
+            }
+            finished => finished?.then_some(()).ok_or_else(open),
+        }
     })
 }
 
@@ -149,7 +152,7 @@ fn count_contacts<'a>(task: &'a Task<'a>, engine: &'a Engine) -> Work<'a> {
 fn keep_totals<'a>(task: &'a Task<'a>, engine: &'a Engine) -> Work<'a> {
     Box::pin(async move {
         // A deleted account keeps its totals, and has them only in its batches until it is closed.
-        let accounts = directory::stored_accounts(task.rows()).await?;
+        let accounts = task.accounts_with_deleted().await?;
         for (done, account) in accounts.iter().enumerate() {
             task.count(done, accounts.len(), "accounts");
             engine.reports().keep_earlier_totals_of(account.id).await?;

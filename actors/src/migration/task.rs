@@ -62,11 +62,16 @@ impl<'a> Task<'a> {
 
     /// Returns the accounts that are neither deleted nor damaged, in the order of their ids.
     pub(super) async fn accounts(&self) -> Result<Vec<Account>, StoreError> {
+        let mut accounts = self.accounts_with_deleted().await?;
+        accounts.retain(|account| account.deleted_at.is_none());
+        Ok(accounts)
+    }
+
+    pub(super) async fn accounts_with_deleted(&self) -> Result<Vec<Account>, StoreError> {
         let (mut scan, mut accounts) = (ACCOUNTS.scan(()), Vec::new());
         while let Some(rows) = scan.next(self.rows(), SCAN_ROWS).await? {
             accounts.extend(rows.iter().filter_map(|row| row.value().ok()));
         }
-        accounts.retain(|account| account.deleted_at.is_none());
         Ok(accounts)
     }
 

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
+use zajil_actors::directory::accounts::ACCOUNTS;
 use zajil_actors::directory::stored_accounts;
 use zajil_actors::migration;
 use zajil_actors::migration_record::RECORD;
 use zajil_actors::opt_outs::earlier::CONVERTED;
 use zajil_model::cluster::lease::EXPIRY_TIMEOUT;
 use zajil_model::migration::{MigrationRecord, Stage};
-use zajil_storage::Store;
+use zajil_storage::{RowWrite, Store};
 
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::{World, per_second};
@@ -85,6 +86,22 @@ async fn old_data_ends_with_the_record_of_a_new_store() {
     assert_eq!(converted_accounts(&world).await, 3);
     assert_eq!(record(&*world.store).await, record(&*new).await);
     assert_eq!(start(&world.store, &world).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn damaged_account_keeps_no_step_from_its_end() {
+    let (_, world) = old_data(3).await;
+    let (_, new) = store_with_faults();
+    start(&new, &world).await;
+    let row = ACCOUNTS.row((), world.account);
+    let damage = RowWrite::put(row.key, b"damaged".to_vec());
+    world.store.write(vec![damage]).await.unwrap();
+
+    start(&world.store, &world).await;
+    migration::while_serving(&world.engine, world.engine.duties());
+    sleep(SECOND).await;
+
+    assert_eq!(record(&*world.store).await, record(&*new).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -163,7 +180,9 @@ async fn failure_in_an_old_folder_spares_the_other_accounts() {
     let (faults, world) = old_data(3).await;
     faults.fail_reads_of_partition(world.account.get().to_be_bytes().to_vec());
 
-    let damage = migration::in_old_folder(&world.store, &world.clock).await;
+    let damage = migration::in_old_folder(&world.store, &world.clock)
+        .await
+        .unwrap();
 
     assert!(!damage.is_empty());
     assert_eq!(converted_accounts(&world).await, 2);

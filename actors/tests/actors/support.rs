@@ -150,7 +150,9 @@ impl World {
 
     /// Converts the rows that a test has stored in an earlier form.
     pub(crate) async fn migrate(&self) {
-        let damage = zajil_actors::migration::in_old_folder(&self.store, &self.clock).await;
+        let damage = zajil_actors::migration::in_old_folder(&self.store, &self.clock)
+            .await
+            .unwrap();
         assert_eq!(damage, []);
     }
 

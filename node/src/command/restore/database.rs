@@ -5,13 +5,13 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use zajil_actors::fence::Fence;
 use zajil_actors::instance::restore_hold::WRITTEN_OFF;
-use zajil_actors::runtime::shard_router::StoredOwnership;
+use zajil_actors::runtime::shard_router::{StoredOwnership, merge_singles};
 use zajil_cluster::{CasResult, OwnershipStore};
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::restore::missing::MissingData;
 use zajil_model::time::Clock;
 use zajil_node_cli::output;
-use zajil_storage::StoreError;
+use zajil_storage::{Store, StoreError};
 use zajil_storage_engines::CqlStore;
 use zajil_tasks::join_all;
 
@@ -28,6 +28,10 @@ pub(super) async fn recover(
 ) -> Result<()> {
     // The recovery writes the current format.
     fence.close(&**store, &|_| {}).await.context(INCOMPLETE)?;
+    // The migration leaves a damaged group out, and the database may have been repaired since.
+    let any_store: Arc<dyn Store> = store.clone();
+    let merged = merge_singles(&any_store, &|_, _| {}).await;
+    merged.context(INCOMPLETE)?;
     let owners = StoredOwnership::new(store.clone(), Arc::clone(clock));
     let (missing, damaged) = recover_all(store, &owners).await.context(INCOMPLETE)?;
     for warning in missing.warnings() {

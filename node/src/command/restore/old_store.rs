@@ -60,7 +60,10 @@ pub async fn carry_over(
     }
     note(client, "folder", false).await?;
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-    let damage = migration::in_old_folder(&old, &clock).await;
+    let damage = migration::in_old_folder(&old, &clock).await.context(
+        "the folder has data of an earlier version, and cannot be written to convert them: free \
+         some space there or copy the folder to another disk, and run the command again",
+    )?;
     let total = if let Some(why) = obstacle(&state, &*old, last_backup).await? {
         output::warning(&format!(
             "{why}: only opt-outs and erasures are carried over"
@@ -110,8 +113,8 @@ async fn obstacle(
             last.as_seconds() < backup.as_seconds()
         })
     };
-    Ok(if !state.held || state.plan.is_none() {
-        Some("the hold has ended, or the node has an earlier version")
+    Ok(if !state.held {
+        Some("the hold has ended")
     } else if state.backup_at.is_some_and(is_older) {
         Some("the folder is older than the backup")
     } else {

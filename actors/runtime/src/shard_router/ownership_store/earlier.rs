@@ -34,7 +34,8 @@ const GROUPS_AT_ONCE: usize = 4;
 const MAX_ATTEMPTS: u32 = 3;
 
 /// Merges all singles into their groups, which then have no owner. No node may serve before this
-/// has succeeded. `progress` gets the number of merged groups, and of all that had singles.
+/// has succeeded. `progress` gets the number of merged groups, and of all that had singles. A group
+/// with a damaged single is logged and left out, so that the others can serve.
 ///
 /// The call can be repeated after an interruption. It changes nothing in a group that another call
 /// has merged, even if it was frozen meanwhile.
@@ -78,7 +79,15 @@ async fn merge_all(
         let row = rows[&group];
         merges.push(async move {
             let epoch = reserve_epoch(store, group, row, stored).await?;
-            singles.merge(group, epoch).await?;
+            match singles.merge(group, epoch).await {
+                Err(error @ StoreError::Corrupt { .. }) => tracing::error!(
+                    %group,
+                    %error,
+                    "a damaged group stays closed: repair the database, stop all nodes, and run \
+                     `zajil restore hold`"
+                ),
+                merged => merged?,
+            }
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, all);
             Ok::<(), StoreError>(())
         });
@@ -177,6 +186,34 @@ mod tests {
             assert_eq!(*singles.0.lock(), [Epoch(epoch)]);
             assert_eq!(*reports.lock(), [(1, 1)]);
         }
+    }
+
+    /// All groups have singles, and those of [`GROUP`] are damaged.
+    #[derive(Default)]
+    struct OneDamaged(Mutex<Vec<ShardGroup>>);
+
+    #[boxed]
+    impl Singles for OneDamaged {
+        async fn unmerged_groups(&self) -> Result<Vec<(ShardGroup, Epoch)>, StoreError> {
+            Ok(ShardGroup::all().map(|group| (group, Epoch(5))).collect())
+        }
+
+        async fn merge(&self, group: ShardGroup, _epoch: Epoch) -> Result<(), StoreError> {
+            if group == GROUP {
+                return Err(StoreError::corrupt("log", "a record is missing"));
+            }
+            self.0.lock().push(group);
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn damaged_group_keeps_no_other_from_its_merge() {
+        let (store, singles) = (MemoryStore::new(), OneDamaged::default());
+
+        merge_all(&store, &singles, &|_, _| {}).await.unwrap();
+
+        assert_eq!(singles.0.lock().len(), ShardGroup::all().count() - 1);
     }
 
     #[tokio::test]

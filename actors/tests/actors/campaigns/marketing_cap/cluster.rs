@@ -88,7 +88,9 @@ async fn pages_of_0_4_count_and_are_then_deleted() {
     let mut cluster = TestCluster::new(3).await;
     let (account, numbers) = set_up(&cluster, "3/7d").await;
     store_pages(&cluster, account).await;
-    let damage = migration::in_old_folder(&cluster.store, &cluster.clock).await;
+    let damage = migration::in_old_folder(&cluster.store, &cluster.clock)
+        .await
+        .unwrap();
     assert_eq!(damage, []);
 
     send_offers(&mut cluster, &numbers).await;

@@ -40,7 +40,6 @@ owner_request!(
         /// copy of a command cannot undo a newer command.
         pub after: u64,
         /// For a start: the largest number of people that it expects.
-        #[serde(default)]
         pub max_people: Option<u64>,
     }
 

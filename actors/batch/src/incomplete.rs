@@ -4,8 +4,6 @@
 //! With the mark, the batch also stores the sources of the audience, against which it later
 //! [checks](super::check) its rows.
 
-use std::sync::Arc;
-
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::machine::CopyMark;
@@ -27,7 +25,7 @@ impl Batches {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
-        let mut request = MarkCopy::new(record, audience, false);
+        let mut request = MarkCopy::new(record, audience);
         request.inherited = Box::pin(self.attempts().inheritance(record, audience)).await?;
         let view = self.mark_copy(request).await?;
         Box::pin(self.attempts().link_follow_up(record, audience)).await?;
@@ -42,7 +40,7 @@ impl Batches {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
-        let mut request = MarkCopy::new(record, audience, true);
+        let mut request = MarkCopy::new(record, audience);
         request.former_audience = Some(record.audience.clone());
         request.inherited.clone_from(&record.inherited);
         self.mark_copy(request).await
@@ -59,13 +57,9 @@ owner_request!(
         account: AccountId,
         id: BatchId,
         audience: Audience,
-        /// Removes the mark, and seals a retry.
-        is_done: bool,
-        /// Set if the copy is undone: the sources that the batch had before.
-        #[serde(default)]
+        /// Set to undo the copy and remove the mark: the sources that the batch had before.
         former_audience: Option<Audience>,
         /// What the batch takes over with the audience, or what it had before a copy that is undone.
-        #[serde(default)]
         inherited: Inherited,
         /// The number of commands that the batch had when the caller read it, as in
         /// [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
@@ -77,16 +71,10 @@ owner_request!(
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
-        let shared = Arc::clone(&batches.find(self.account, self.id).await?.shared);
-        // The next retry reads the rows of a sealed one, so no block may follow the seal.
-        let _no_upload = match shared.record().retry_of {
-            Some(_) if self.is_done => Some(shared.upload.lock().await),
-            _ => None,
-        };
-        notify::after_block(&shared).await;
+        let open = batches.find(self.account, self.id).await?;
+        notify::after_block(&open.shared).await;
         let mark = CopyMark {
             audience: self.audience,
-            is_done: self.is_done,
             former_audience: self.former_audience,
             inherited: self.inherited,
             after: self.after,
@@ -99,12 +87,11 @@ owner_request!(
 );
 
 impl MarkCopy {
-    fn new(record: &BatchRecord, audience: &Audience, is_done: bool) -> Self {
+    fn new(record: &BatchRecord, audience: &Audience) -> Self {
         Self {
             account: record.account,
             id: record.id,
             audience: audience.clone(),
-            is_done,
             former_audience: None,
             inherited: Inherited::default(),
             after: record.life().commands,

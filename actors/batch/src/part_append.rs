@@ -35,7 +35,6 @@ owner_request!(
         pub from: u64,
         /// Messages with their row numbers, in order.
         pub rows: Vec<(u64, Message)>,
-        #[serde(default, rename = "zones")]
         pub cohorts: RowCohorts,
     }
 

@@ -19,8 +19,8 @@ pub const READER_SEARCH_ROWS: u64 = 8_000;
 /// Contacts that the writer searches in one turn, while other changes wait.
 const STEP_ROWS: u64 = READER_SEARCH_ROWS;
 
-/// The steps of a search that read no full page: its beginning, its last page and its end.
-const FURTHER_STEPS: u64 = 3;
+/// The steps of a search that read no full page: its last page and its end.
+const FURTHER_STEPS: u64 = 2;
 
 impl Contacts {
     /// Returns the names of the account's columns in the order of their first use, without `name`
@@ -108,21 +108,15 @@ impl Contacts {
 
     /// Works out one turn of the search, on the writer.
     pub(crate) async fn search_step(&self, account: AccountId) -> Result<Step, StoreError> {
-        let row = NAMES.row(account, ());
-        let (stored, version) = row.get_with_version(self.store()).await?;
-        let stored = stored.unwrap_or_default();
-        let mut names = stored.clone();
+        let mut names = self.stored_names(account).await?;
         self.check_holders(account, &mut names).await?;
         if !names.lacks_holders() || self.store().disk_pressure() > DiskPressure::None {
             return Ok(Step::default());
         }
-        // A search that begins is stored first, so that writers of the previous version know of it.
-        if names == stored {
-            self.search_contacts(account, &mut names, STEP_ROWS).await?;
-        }
+        self.search_contacts(account, &mut names, STEP_ROWS).await?;
         Ok(Step {
             has_more: names.lacks_holders(),
-            writes: vec![row.replace(version, &names)],
+            writes: vec![NAMES.row(account, ()).put(&names)],
             ..Step::default()
         })
     }

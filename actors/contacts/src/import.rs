@@ -21,7 +21,7 @@ const PREVIEW_LIMITS: BlockLimits = BlockLimits {
     bytes: 30 << 20,
 };
 
-/// In the API, a preview has its own route and is no parameter, which an older node would ignore.
+/// In the API, a preview has its own route, so that a mistyped parameter cannot store anything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     Store,

@@ -58,9 +58,8 @@ pub(super) async fn release(call: &OpsCall<ReleaseRestore>) -> Answer<Released> 
     for caller in callers {
         caller.changed(caller.account, detail.clone());
     }
-    let (settled, plan) = (plan.tally.unknown, Some(plan));
     Ok(Released {
-        settled,
+        settled: plan.tally.unknown,
         resend,
         plan,
     })
@@ -80,7 +79,7 @@ pub(super) async fn preview(call: &OpsCall<PreviewRestore>) -> Answer<RestorePre
         in_database: engine.restore().is_in_database(),
         waiting: HeldMessages { messages, people },
         carried_over: engine.instances().carried_over().await?,
-        plan: Some(show_plan(&plan, unknown_limits(engine, resend).await?)),
+        plan: show_plan(&plan, unknown_limits(engine, resend).await?),
     })
 }
 

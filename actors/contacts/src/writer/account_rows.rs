@@ -125,23 +125,24 @@ impl AccountRows {
     pub(crate) fn into_writes(self, block: Option<&Block>) -> Vec<RowWrite> {
         let (account, read, mut writes) = (self.account, self.read, Vec::new());
         if self.is_spread && read.spread.is_none() {
-            writes.push(SPREAD.row(account, ()).insert(&()));
+            writes.push(SPREAD.row(account, ()).put(&()));
         }
         let (names, groups) = block.map_or((&self.names, &self.groups), |block| {
             (&block.names, &block.groups)
         });
-        writes.extend(changed(&NAMES.row(account, ()), read.names, names));
-        writes.extend(changed(&GROUPS.row(account, ()), read.groups, groups));
+        writes.extend(changed(&NAMES.row(account, ()), &read.names, names));
+        writes.extend(changed(&GROUPS.row(account, ()), &read.groups, groups));
         let starts = STARTS.row(account, ());
-        writes.extend(changed(&starts, read.starts, &self.generations.0));
-        for ((row, version), count) in count_rows(account).iter().zip(read.counts).zip(self.counts)
+        writes.extend(changed(&starts, &read.starts, &self.generations.0));
+        for ((row, version), count) in count_rows(account)
+            .iter()
+            .zip(&read.counts)
+            .zip(self.counts)
         {
             writes.extend(changed(row, version, &count));
         }
         let row = RECOUNT.row(account, ());
-        let recount = self
-            .recount
-            .map(|recount| row.replace(read.recount.clone(), &recount));
+        let recount = self.recount.map(|recount| row.put(&recount));
         writes.extend(recount.filter(|write| write.value != read.recount));
         writes
     }
@@ -154,9 +155,9 @@ fn count_rows(account: AccountId) -> [TypedRow<u64>; COUNT_PARTS] {
 /// A row that is missing or damaged counts as having the default value.
 fn changed<V: Default + PartialEq>(
     row: &TypedRow<V>,
-    version: Version,
+    version: &Version,
     value: &V,
 ) -> Option<RowWrite> {
-    let before = row.decode(&version).unwrap_or(None).unwrap_or_default();
-    (before != *value).then(|| row.replace(version, value))
+    let before = row.decode(version).unwrap_or(None).unwrap_or_default();
+    (before != *value).then(|| row.put(value))
 }

@@ -1,6 +1,7 @@
 //! Reads the contacts and phone numbers that some changes need into a block.
 
 use rustc_hash::FxHashMap;
+use zajil_actors_runtime::rows::TypedRow;
 use zajil_model::contacts::{Block, Change, Contact, notations};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::people::phone::Phone;
@@ -8,7 +9,7 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use crate::Contacts;
-use crate::rows::{Stored, left_out, partitions, phone_owners};
+use crate::rows::{left_out, partitions, phone_owners};
 
 impl Contacts {
     /// Tells `block` what the changes need to know. Returns where the contacts are stored.
@@ -18,7 +19,7 @@ impl Contacts {
         account: AccountId,
         changes: &[&Change],
         block: &mut Block,
-    ) -> Result<FxHashMap<ContactId, Stored<Contact>>, StoreError> {
+    ) -> Result<FxHashMap<ContactId, TypedRow<Contact>>, StoreError> {
         let phones = changes.iter().flat_map(|change| change.phones());
         let phones = Vec::from_iter(phones.flat_map(notations));
         let mut ids = self.load_phones(account, &phones, block).await?;
@@ -29,7 +30,7 @@ impl Contacts {
         let found = partitions::find(self.store(), account, &ids).await?;
         for stored in found.into_iter().flatten() {
             if let Some(contact) = stored.value()? {
-                rows.insert(contact.id, stored);
+                rows.insert(contact.id, stored.row);
                 block.learn_contact(contact);
             }
         }

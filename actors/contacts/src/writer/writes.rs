@@ -1,10 +1,9 @@
 //! Turns what a block has changed into the writes of one step.
-//!
-//! Some writes have conditions, which an append ignores.
 
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_runtime::rows::TypedRow;
 use zajil_model::contacts::recount::GroupBucket;
 use zajil_model::contacts::{Block, Contact};
 use zajil_model::id::{AccountId, ContactId};
@@ -19,20 +18,17 @@ use crate::rows::{Stored, left_out, phone_row, read};
 pub(super) async fn of_block(
     store: &dyn RowStore,
     block: &Block,
-    mut stored: FxHashMap<ContactId, Stored<Contact>>,
+    mut stored: FxHashMap<ContactId, TypedRow<Contact>>,
     mut own: AccountRows,
     now: Timestamp,
 ) -> Result<Vec<RowWrite>, StoreError> {
     let (account, mut growths) = (own.account, BTreeMap::new());
     let mut writes = left_out::writes(account, block, now.day());
     for (id, edit) in block.changed_contacts() {
-        let (row, version) = match stored.remove(&id) {
-            Some(Stored { row, version }) => (row, version),
-            None => (own.new_row(id), None),
-        };
+        let row = stored.remove(&id).unwrap_or_else(|| own.new_row(id));
         writes.push(match edit.after {
-            Some(contact) => row.replace(version, contact),
-            None => row.delete_version(version),
+            Some(contact) => row.put(contact),
+            None => row.delete(),
         });
         own.count(id, edit.growth());
         for (group, growth) in edit.changed_groups() {
@@ -50,10 +46,9 @@ pub(super) async fn of_block(
     }
     for (phone, edit) in block.changed_phones() {
         let row = phone_row(account, phone);
-        let version = edit.before.and_then(|id| row.put(id).value);
         writes.push(match edit.after {
-            Some(id) => row.replace(version, id),
-            None => row.delete_version(version),
+            Some(id) => row.put(id),
+            None => row.delete(),
         });
     }
     writes.extend(of_sizes(store, account, growths).await?);
@@ -72,7 +67,7 @@ async fn of_sizes(
     let write = |(stored, growth): (Stored<u64>, i64)| {
         let size = stored.value().unwrap_or(None).unwrap_or(0);
         let grown = size.saturating_add_signed(growth);
-        stored.row.replace(stored.version, &grown)
+        stored.row.put(&grown)
     };
     let sizes = sizes.into_iter().zip(growths.into_values());
     Ok(sizes.map(write).collect())

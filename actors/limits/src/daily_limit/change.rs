@@ -42,9 +42,7 @@ pub struct Counted {
     pub made: Vec<bool>,
     pub usage: Option<FirstContactUsage>,
     /// Whether a refused message may still get a place, because a node has not returned its block.
-    #[serde(default)]
     pub awaits_blocks: bool,
-    #[serde(default)]
     pub block: Option<Block>,
     /// Whether the person who was looked up would be refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -70,7 +68,6 @@ owner_request!(
         /// The limit or share of an earlier actor. It applies if no other is known.
         pub saved: Option<u32>,
         pub changes: Vec<Change>,
-        #[serde(default)]
         pub block: Option<BlockChange>,
         /// The hash of a person who takes no place yet.
         #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use zajil_actors::batch::Batches;
-use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::{AppendPartRows, HoldRows};
 use zajil_actors::runtime::shard_router::OwnerRequest as _;
 use zajil_model::batch::BatchState;
@@ -20,7 +19,7 @@ use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::retries::finished;
 use super::*;
-use crate::support::batches::{end_copy, fill_retry};
+use crate::support::batches::{copy_audience, finish_retry};
 use crate::support::test_cluster::{CallFault, TestCluster};
 
 /// Returns a batch that was cancelled before its start.
@@ -41,14 +40,12 @@ async fn cancelled(
 }
 
 /// Makes a sealed follow-up for the cancelled rows of a batch on each instance. All of them read the
-/// rows before any stores them, as requests at the same moment do. The first of the `nodes`
-/// has the requests.
+/// rows before any stores them, as requests at the same moment do.
 async fn follow_ups(
-    nodes: &[&Engine],
+    batches: &Batches,
     (account, source): (AccountId, BatchId),
     instances: &[Arc<Instance>],
 ) -> Vec<BatchId> {
-    let batches = nodes[0].batches();
     let audience = Audience {
         batches: vec![EarlierRows::of(source, RowOutcome::Cancelled)],
         ..Audience::default()
@@ -65,9 +62,7 @@ async fn follow_ups(
         let mut upload = batches.upload(account, record.id, 0).await.unwrap();
         upload.append_rows(block).await.unwrap();
         drop(upload);
-        let owns = |node: &&&Engine| node.ownership().owns(record.id.shard());
-        let owner = nodes.iter().find(owns).unwrap();
-        end_copy(owner.batches(), &record, &audience).await;
+        copy_audience(batches, account, record.id, &audience).await;
         let seal = batches.command(account, record.id, BatchCommand::Seal);
         seal.await.unwrap();
         ids.push(record.id);
@@ -103,7 +98,7 @@ impl World {
         let instances = [self.add_instance("a").await, self.add_instance("b").await];
         (
             first,
-            follow_ups(&[&self.engine], (account, first), &instances).await,
+            follow_ups(self.engine.batches(), (account, first), &instances).await,
         )
     }
 
@@ -162,8 +157,7 @@ async fn rows_wait_for_the_next_owner_of_their_originals() {
     let engine = cluster.engine(node).clone();
     let batches = engine.batches();
     let first = cancelled(batches, account, &source, 600).await;
-    let nodes = [node, 1, 2, 3].map(|node| cluster.engine(node));
-    let rivals = follow_ups(&nodes, (account, first), &instances[..2]).await;
+    let rivals = follow_ups(batches, (account, first), &instances[..2]).await;
     for id in &rivals {
         let start = batches.command(account, *id, BatchCommand::Start);
         start.await.unwrap();
@@ -186,7 +180,7 @@ async fn row_whose_winner_fails_can_be_tried_again() {
     let (batches, account) = (world.engine.batches(), world.account);
     let first = cancelled(batches, account, &world.instance, 3).await;
     let instances = [world.instance.clone(), world.instance.clone()];
-    let rivals = follow_ups(&[&world.engine], (account, first), &instances).await;
+    let rivals = follow_ups(batches, (account, first), &instances).await;
     for id in &rivals {
         world.command(*id, BatchCommand::Start).await;
         seconds(3).await;
@@ -220,7 +214,7 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
         world.fail(row, Reason::Dropped, 35).await;
     }
     let (batches, account) = (world.engine.batches(), world.account);
-    let mut plan = world.plan(id, &[], None).await.unwrap();
+    let plan = world.plan(id, &[], None).await.unwrap();
     let retry = batches.retries().begin_retry(&plan).await.unwrap();
     let originals = batches.messages(account, id, None, None, 9).await.unwrap();
     // As in 0.4, the copies are the same messages, and name no original.
@@ -235,8 +229,7 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
         cohorts: Default::default(),
     };
     append.execute(batches).await.unwrap();
-    plan.rows.clear();
-    let retry = fill_retry(batches, &plan, &retry).await;
+    let retry = finish_retry(batches, &retry).await;
 
     world.deliver_late(1).await;
 
@@ -256,7 +249,7 @@ async fn tables_of_0_4_are_converted() {
     let first = cancelled(batches, account, &world.instance, 3).await;
     let instances = std::slice::from_ref(&world.instance);
     seconds(1).await;
-    let follow_up = follow_ups(&[&world.engine], (account, first), instances).await[0];
+    let follow_up = follow_ups(batches, (account, first), instances).await[0];
     seconds(1).await;
     world.command(follow_up, BatchCommand::Cancel).await;
     let retry = world.retry(follow_up, &[Ending::Cancelled]).await.unwrap();
@@ -310,7 +303,7 @@ async fn rehearsal_on_the_simulated_number_takes_no_row() {
     let first = cancelled(batches, account, &real, 3).await;
     let simulated = std::slice::from_ref(&world.instance);
 
-    let rehearsal = follow_ups(&[&world.engine], (account, first), simulated).await;
+    let rehearsal = follow_ups(batches, (account, first), simulated).await;
     world.start_all(&rehearsal).await;
     seconds(3).await;
 

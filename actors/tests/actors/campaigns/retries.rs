@@ -14,7 +14,6 @@ use zajil_storage_engines::MemoryStore;
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
-use crate::support::batches::fill_retry;
 use crate::support::clocks::WrongClock;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::whatsapp::PERSON_LIMITED;
@@ -295,24 +294,16 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
 /// Version 0.3 could start a retry that lacked rows.
 #[tokio::test(start_paused = true)]
 async fn rows_that_a_retry_never_copied_are_offered_again() {
-    let (mut world, id) = finished(3).await;
+    let (world, id) = finished(3).await;
     for row in 0..3 {
         world.fail(row, Reason::Dropped, 35).await;
     }
     let mut plan = world.plan(id, &[], None).await.unwrap();
     plan.rows.truncate(1);
-    let retry = world
-        .engine
-        .batches()
-        .retries()
-        .begin_retry(&plan)
-        .await
-        .unwrap();
-    fill_retry(world.engine.batches(), &plan, &retry).await;
-    world.change(|instance| instance.paused = true).await;
-    world.command(retry.id, BatchCommand::Start).await;
+    let retries = world.engine.batches().retries();
+    let retry = retries.begin_retry(&plan).await.unwrap();
+    retries.copy_retry(&plan, &retry).await.unwrap();
     world.command(retry.id, BatchCommand::Cancel).await;
-    world.change(|instance| instance.paused = false).await;
 
     assert_eq!(world.resent(id, &[]).await, [1, 2]);
     assert_eq!(world.resent(retry.id, &[Ending::Cancelled]).await, [0]);

@@ -4,15 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors::batch::{
-    BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RetryPlan, RowErrors,
+    BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RowErrors,
 };
 use zajil_actors::contacts::Contacts;
-use zajil_actors::engine::dispatch::MarkCopy;
+use zajil_actors::engine::dispatch::PlaceOrder;
 use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::audience::Audience;
+use zajil_model::batch::order::Order;
 use zajil_model::cluster::lease::NodeId;
 use zajil_model::contacts::NewContact;
 use zajil_model::contacts::column::Columns;
@@ -66,28 +67,16 @@ pub(crate) async fn copy_audience(
         .unwrap();
 }
 
-/// Copies exactly the rows of a plan, as the node of a request did up to version 0.7.
-pub(crate) async fn fill_retry(
-    batches: &Batches,
-    plan: &RetryPlan,
-    retry: &BatchRecord,
-) -> BatchView {
-    batches.retries().copy_retry(plan, retry).await.unwrap();
-    end_copy(batches, retry, &Audience::default()).await
-}
-
-/// Removes the mark of a copy at the owner of its batch, with the request of version 0.7.
-pub(crate) async fn end_copy(
-    owner: &Batches,
-    record: &BatchRecord,
-    audience: &Audience,
-) -> BatchView {
+/// Has the owner of a retry copy the rows that it lacks, and seal it.
+pub(crate) async fn finish_retry(owner: &Batches, retry: &BatchRecord) -> BatchView {
     let fields = serde_json::json!({
-        "account": record.account, "id": record.id, "audience": audience, "is_done": true,
-        "after": record.life().commands,
+        "account": retry.account, "id": retry.id, "order": Order::retry(),
+        "after": retry.life().commands,
     });
-    let request: MarkCopy = serde_json::from_value(fields).unwrap();
-    request.execute(owner).await.unwrap().view
+    let request: PlaceOrder = serde_json::from_value(fields).unwrap();
+    request.execute(owner).await.unwrap();
+    owner.await_order(retry.account, retry.id).await.unwrap();
+    owner.get(retry.account, retry.id).await.unwrap()
 }
 
 /// Creates contacts in group 5, and returns their ids with the audience of that group.

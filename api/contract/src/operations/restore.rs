@@ -29,7 +29,7 @@ pub struct RestorePreview {
     /// Each source from which a carry-over has begun, and whether it is complete.
     pub carried_over: BTreeMap<String, bool>,
     /// What a release would do.
-    pub plan: Option<ReleasePlan>,
+    pub plan: ReleasePlan,
 }
 
 /// Unsettled messages that no opt-out or erasure stops.
@@ -114,7 +114,7 @@ pub struct Released {
     /// The `resend` of the request.
     pub resend: bool,
     /// What the release has done.
-    pub plan: Option<ReleasePlan>,
+    pub plan: ReleasePlan,
 }
 
 /// What the old store knows of an account.

@@ -10,9 +10,7 @@ use crate::problem::{self, Problem};
 #[derive(Clone, Debug)]
 pub struct CopyMark {
     pub audience: Audience,
-    /// Removes the mark, and seals a retry.
-    pub is_done: bool,
-    /// Set if the copy is undone: the sources that the batch had before.
+    /// Set to undo the copy and remove the mark: the sources that the batch had before.
     pub former_audience: Option<Audience>,
     /// What the batch takes over with the audience, or what it had before a copy that is undone.
     pub inherited: Inherited,
@@ -23,13 +21,13 @@ pub struct CopyMark {
 impl CopyMark {
     pub(super) fn apply(&self, record: &mut BatchRecord) -> Result<CommandEffect, Rejection> {
         match (
-            self.is_done,
+            self.former_audience.is_some(),
             record.copying.as_ref() == Some(&self.audience),
         ) {
             (true, false) | (false, true) => return Ok(CommandEffect::Unchanged),
             _ if !record.life.takes_rows() => return Err(Rejection::TakesNoRows),
             (true, true) => {
-                (record.copying, record.life.sealed) = (None, record.retry_of.is_some());
+                record.copying = None;
                 record.life.count_change();
             }
             (false, false) if self.after != record.life.commands => {

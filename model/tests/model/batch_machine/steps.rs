@@ -38,10 +38,8 @@ pub(super) enum Step {
     /// That task crashes after the old draft has given way.
     CopyUntilCrash,
     FailCopy,
-    /// A copy of version 0.6, which has no order, begins or ends.
-    MarkCopy {
-        is_done: bool,
-    },
+    /// A copy of version 0.6, which has no order, begins.
+    MarkCopy,
     Check(Option<CheckPause>),
     CheckAgain,
     Tick {
@@ -119,8 +117,7 @@ fn step() -> impl Strategy<Value = Step> {
         Step::AddAudience,
         Step::CopyUntilCrash,
         Step::FailCopy,
-        Step::MarkCopy { is_done: false },
-        Step::MarkCopy { is_done: true },
+        Step::MarkCopy,
         Step::CheckAgain,
         Step::PauseByRule,
         Step::EditTemplate,

@@ -102,8 +102,8 @@ impl World {
             Step::Copy => return self.copy(at, true),
             Step::CopyUntilCrash => return self.copy(at, false),
             Step::FailCopy => return self.fail_copy(at),
-            Step::MarkCopy { .. } if record.has_order() => return Ok(()),
-            Step::MarkCopy { is_done } => mark(&record, is_done),
+            Step::MarkCopy if record.has_order() => return Ok(()),
+            Step::MarkCopy => mark(&record),
             Step::Check(pause) => return self.check(at, pause),
             Step::CheckAgain => Event::CheckAgain(record.life().checked_until()),
             Step::Tick { is_settled } => return self.tick(at, is_settled),
@@ -162,7 +162,7 @@ impl World {
         };
         let mut attempt = || {
             if record.copying().is_none() {
-                self.send(at, &mark(&record, false))?;
+                self.send(at, &mark(&record))?;
             }
             self.add_rows(at)?;
             if let Some(old) = order.replaces {
@@ -354,10 +354,9 @@ fn group() -> Audience {
     }
 }
 
-fn mark(record: &BatchRecord, is_done: bool) -> Event {
+fn mark(record: &BatchRecord) -> Event {
     Event::MarkCopy(Box::new(CopyMark {
         audience: group(),
-        is_done,
         former_audience: None,
         inherited: Inherited::default(),
         after: record.life().commands,

@@ -128,11 +128,9 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
         result = output::merged(output::merged(result, released.json()), now);
         plan = released.data.plan;
     }
-    if let Some(plan) = &plan {
-        warn(plan, !dry_run && !resend);
-    }
-    let mut text = describe(plan.as_ref(), is_held && dry_run);
-    if let Some(plan) = plan.filter(|_| dry_run) {
+    warn(&plan, !dry_run && !resend);
+    let mut text = describe(&plan, is_held && dry_run);
+    if dry_run {
         result["settled"] = plan.tally.unknown.into();
         if !resend && plan.batches.iter().any(|batch| batch.due > 0) {
             text.push_str(BEFORE_RELEASE);
@@ -163,13 +161,13 @@ pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()
 /// Returns what a person is asked before the release repeats messages, or gives up some that were
 /// probably never sent.
 fn question(state: &RestorePreview, resend: bool) -> Option<String> {
-    let plan = state.plan.as_ref();
+    let plan = &state.plan;
     if resend {
-        let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
+        let repeated = plan.tally.repeated;
         return (repeated > 0)
             .then(|| format!("Send {repeated} messages that people may have received already?"));
     }
-    let (unknown, scheduled) = (plan?.tally.unknown, ids_where(plan?, has_missed_start));
+    let (unknown, scheduled) = (plan.tally.unknown, ids_where(plan, has_missed_start));
     if state.imported && unknown > 0 {
         return Some(format!(
             "Without --resend, {unknown} waiting messages are not sent. Release anyway?"
@@ -221,26 +219,24 @@ const fn has_missed_start(batch: &UnconfirmedBatch) -> bool {
     batch.due > 0 && matches!(batch.state, BatchState::Draft)
 }
 
-fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
-    let tally = plan.map(|plan| plan.tally);
-    let mut settled = shown(&tally.map(|tally| tally.unknown));
-    if tally.is_some_and(|tally| tally.unknown > 0) {
+fn describe(plan: &ReleasePlan, is_held: bool) -> String {
+    let tally = plan.tally;
+    let mut settled = shown(&tally.unknown);
+    if tally.unknown > 0 {
         settled.push_str(" (marked unknown and not sent, because they may have been sent already)");
     }
     let figures = output::aligned(&[
         ("settled", settled),
-        ("to send", shown(&tally.map(|tally| tally.to_send))),
-        ("people", shown(&tally.map(|tally| tally.people))),
-        ("repeats", shown(&tally.map(|tally| tally.repeated))),
+        ("to send", shown(&tally.to_send)),
+        ("people", shown(&tally.people)),
+        ("repeats", shown(&tally.repeated)),
         ("on hold", shown(&is_held)),
     ]);
-    match plan.filter(|plan| !plan.batches.is_empty()) {
-        Some(plan) => format!(
-            "{figures}\n{}\n{UNCONFIRMED}",
-            output::table(&plan.batches, COLUMNS)
-        ),
-        None => figures,
+    if plan.batches.is_empty() {
+        return figures;
     }
+    let campaigns = output::table(&plan.batches, COLUMNS);
+    format!("{figures}\n{campaigns}\n{UNCONFIRMED}")
 }
 
 #[cfg(test)]

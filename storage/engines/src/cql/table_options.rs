@@ -1,7 +1,7 @@
 //! Table options that replace unsuitable defaults of the database.
 //!
-//! These options are not part of a schema version, because nodes of the previous version do not
-//! start if there is a newer one. Only defaults are replaced, so an operator may choose other values.
+//! These options are not part of a schema version. Only defaults are replaced, so an operator may
+//! choose other values.
 
 use std::collections::HashMap;
 

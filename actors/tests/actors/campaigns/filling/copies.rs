@@ -9,7 +9,7 @@ use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::webhooks::EventKind;
 
 use super::{block, create_batch_with_100_rows, message_count};
-use crate::support::batches::{end_copy, new_batch, rows, send_request};
+use crate::support::batches::{copy_audience, finish_retry, new_batch, rows, send_request};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::per_second;
 use crate::support::simulated_receiver::SimulatedReceiver;
@@ -134,7 +134,7 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
         .copy_retry(&plan, &retry)
         .await
         .unwrap();
-    let view = end_copy(owner.batches(), &retry, &Audience::default()).await;
+    let view = finish_retry(owner.batches(), &retry).await;
 
     assert_eq!(
         (view.counts.iter().sum::<u64>(), view.record.life().sealed),
@@ -168,7 +168,7 @@ async fn start_that_a_copy_prevents_is_reported_once() {
     );
     assert_eq!(receiver.posts(), 1);
     drop(slow_copy);
-    end_copy(batches, &draft, &audience).await;
+    copy_audience(batches, account, draft.id, &audience).await;
     tokio::time::sleep(Duration::from_secs(10)).await;
     let started = batches.record(account, draft.id).await.unwrap();
     assert_eq!(

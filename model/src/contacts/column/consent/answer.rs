@@ -210,8 +210,8 @@ impl Answer {
     }
 }
 
-/// The alternate form `{:#}` repeats the answer for each import, which earlier versions can read too.
-/// It then adds a part for each origin, such as `whatsapp@whatsappoptin=no`.
+/// The alternate form `{:#}` repeats the answer for each import. It then adds a part for each
+/// origin, such as `whatsapp@whatsappoptin=no`.
 impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (subject, reply) = (self.subject(), self.reply.label());

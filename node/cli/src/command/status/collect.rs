@@ -74,7 +74,7 @@ async fn node(client: &NodeClient) -> Result<Overview, RequestError> {
         let problem = "nothing is sent after a restore: run `zajil restore carry-over`, then `zajil restore release`";
         overview.problems.push(problem.to_owned());
     } else if let Ok(preview) = client.call(PreviewRestore::call(Release::fields())).await {
-        let batches = preview.data.plan.into_iter().flat_map(|plan| plan.batches);
+        let batches = preview.data.plan.batches.into_iter();
         let open = batches
             .filter(|batch| !matches!(batch.state, BatchState::Finished | BatchState::Cancelled));
         overview.problems.extend(open.map(|batch| {

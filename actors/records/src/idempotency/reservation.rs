@@ -44,6 +44,7 @@ owner_request!(
         /// Epoch that issued the ids.
         pub epoch: Epoch,
         /// Time of the reservation, by the monotonic clock of the owner in `epoch`.
+        #[serde(default, rename = "given_at")]
         pub reserved_at: Mono,
     }
 

@@ -19,7 +19,7 @@ const OTHER_NAMES: [(&str, &str); 6] = [
     (
         "start_at",
         "send_at start_time start_date start_after send_after not_before when at time datetime \
-        start hold_until",
+        hold_until",
     ),
     ("deadline", "finish_by"),
     (
@@ -46,8 +46,9 @@ const OTHER_NAMES: [(&str, &str); 6] = [
 
 /// One of the first words before one of the second names a start, as in `send_in` or `deliveryDate`.
 const ACTS_AND_TIMES: [&str; 2] = [
-    "send sending start deliver delivery dispatch run begin launch execute publish resume remind",
-    "at on in after later date datetime time timestamp",
+    "send sending start deliver delivery dispatch run begin launch execute publish resume remind \
+    fire trigger post process",
+    "at on in after later date datetime time timestamp ts",
 ];
 
 /// A word that begins like this names a start too, as in `scheduled_send_at` or `delay_sec`.
@@ -113,6 +114,9 @@ fn names_a_start(field: &str) -> bool {
     let [acts, times] = ACTS_AND_TIMES;
     let is_later = |word: &&str| STEMS_OF_LATER.iter().any(|stem| word.starts_with(stem));
     let is_start = |[act, time]: &[&str; 2]| is_in(acts, act) && is_in(times, time);
+    if matches!(words[..], ["start" | "starts" | "later"]) {
+        return true;
+    }
     // `schedule_id` refers to something of the caller's own.
     words.last() != Some(&"id")
         && (words.iter().any(is_later) || words.array_windows().any(is_start))

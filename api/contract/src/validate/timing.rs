@@ -8,12 +8,20 @@ use zajil_lists::is_time_of_sending;
 use zajil_model::contacts::column::is_among;
 use zajil_model::problem::{self, Problem};
 
-use super::field::boolean;
 use crate::batches::meant_by;
 use crate::json::JsonValue;
 
 /// Fields that ask for a trial, which cannot mean "send now" either.
-const TRIALS: [&str; 4] = ["dry_run", "validate_only", "draft", "test"];
+const TRIALS: [&str; 8] = [
+    "dry_run",
+    "validate_only",
+    "draft",
+    "is_draft",
+    "test",
+    "test_mode",
+    "sandbox",
+    "simulate",
+];
 
 /// Fields that ask for a later time with the value `false`.
 const SWITCHES_FOR_NOW: [&str; 4] = ["send_now", "start_now", "immediate", "immediately"];
@@ -39,18 +47,17 @@ impl Timing {
     /// Returns the error for an unknown field if it is about timing, and asks for something. Values
     /// such as those of `"dry_run": false` and `"delay": 0` mean "send now".
     pub(super) fn refusal(self, field: &str, value: &JsonValue<'_>) -> Option<Problem> {
-        let is_false = || boolean(value.clone()) == Ok(false);
         match value {
             JsonValue::Object(members) if is_among(field, &GROUPS_OF_OPTIONS) => {
                 let mut members = members.iter();
                 members.find_map(|(name, value)| self.refusal(name, value))
             }
             _ if is_among(field, &SWITCHES_FOR_NOW) => {
-                self.refusal_of("not_before").filter(|_| is_false())
+                self.refusal_of("not_before").filter(|_| is_false(value))
             }
             _ => self
                 .refusal_of(field)
-                .filter(|_| !value.is_blank() && !is_false()),
+                .filter(|_| !value.is_blank() && !is_false(value)),
         }
     }
 
@@ -70,6 +77,14 @@ impl Timing {
             (Self::Stored, _) => problem::timing_needs_update(meant),
             (Self::AtOnce, _) => problem::timing_not_offered(),
         })
+    }
+}
+
+/// A form has only texts, and Python writes `False`.
+fn is_false(value: &JsonValue<'_>) -> bool {
+    match value {
+        JsonValue::Text(text) => matches!(&*text.to_lowercase(), "false" | "no" | "0"),
+        other => matches!(other, JsonValue::Bool(false) | JsonValue::Whole(0)),
     }
 }
 
@@ -109,7 +124,7 @@ mod tests {
     #[test]
     fn ordinary_fields_are_not_about_timing() {
         let fields = "colour date order_id created_at ttl_seconds delivery_type relay due_date \
-            schedule_id send_invoice sender";
+            schedule_id send_invoice sender stars";
         for field in fields.split(' ') {
             assert_eq!(Timing::OfMessage.refusal_of(field), None, "{field}");
         }
@@ -119,7 +134,7 @@ mod tests {
     fn guessed_names_for_a_later_time_point_to_send_at() {
         let fields = "send_in sendDateTime send_at_utc send_att scheduled_at_utc Scheduled-Send-At \
             delay delay_sec delayed start_on deliver_on delivery_time dispatchAt run_at postponed \
-            sending_date at";
+            sending_date at start fire_at";
         for field in fields.split(' ') {
             let refusal = Timing::OfMessage.refusal_of(field);
             assert_eq!(
@@ -136,7 +151,7 @@ mod tests {
 
         assert!(is_refused("dry_run", JsonValue::Bool(true)));
         assert!(is_refused("delay", JsonValue::Whole(60)));
-        assert!(is_refused("send_now", JsonValue::Bool(false)));
+        assert!(is_refused("send_now", JsonValue::Text("False".into())));
         assert!(!is_refused("send_now", JsonValue::Bool(true)));
         assert!(!is_refused("dry_run", JsonValue::Bool(false)));
         assert!(!is_refused("delay", JsonValue::Text("0".into())));

@@ -86,6 +86,18 @@ async fn resume_with_a_time_leaves_the_campaign_paused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn campaign_ignores_a_delay_of_zero() {
+    let server = TestServer::new().await;
+    let with_delay = |delay: u64| json!({ "name": "Autumn", "instance": "my-instance", "content": "Hello", "delay": delay });
+
+    let refused = server.post("/batches", with_delay(60)).await;
+    let created = server.post("/batches", with_delay(0)).await;
+
+    assert_eq!(refused.invalid_fields(), ["delay"]);
+    assert_eq!(created.status, 201, "{}", created.text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn draft_that_should_not_start_now_needs_a_time() {
     let server = TestServer::new().await;
     let created = server.dashboard("POST", "/drafts", json!({})).await;

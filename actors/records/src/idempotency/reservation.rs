@@ -38,7 +38,8 @@ impl CheckReservation {
 }
 
 owner_request!(
-    /// Request that determines whether the messages with reserved ids exist, or ever will.
+    /// Request that determines whether the messages with reserved ids exist, or ever will. A claim
+    /// stores it, so it is also a stored form.
     pub struct CheckReservation {
         pub first: MessageId,
         /// Epoch that issued the ids.

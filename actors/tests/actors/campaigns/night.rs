@@ -217,7 +217,9 @@ async fn replace_owners(cluster: &mut TestCluster, shops: &[Shop]) {
     let owners = BTreeSet::from_iter(shops.iter().map(|shop| cluster.owner(&shop.instance)));
     for owner in owners {
         cluster.kill(owner);
-        seconds(30).await;
+        // By then, its engine has halted.
+        seconds(61).await;
+        cluster.whatsapp.node_returned(owner);
         cluster.start(owner).await;
         cluster.wait_until_balanced().await;
     }

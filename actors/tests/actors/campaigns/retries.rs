@@ -291,19 +291,18 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
     assert_eq!(world.whatsapp.frames().len(), 3);
 }
 
-/// Version 0.3 could start a retry that lacked rows.
 #[tokio::test(start_paused = true)]
 async fn rows_that_a_retry_never_copied_are_offered_again() {
-    let (world, id) = finished(3).await;
-    for row in 0..3 {
+    let (mut world, id) = finished(3).await;
+    world.fail(0, Reason::Dropped, 35).await;
+    let retry = world.retry(id, &[]).await.unwrap().record;
+    for row in 1..3 {
         world.fail(row, Reason::Dropped, 35).await;
     }
-    let mut plan = world.plan(id, &[], None).await.unwrap();
-    plan.rows.truncate(1);
-    let retries = world.engine.batches().retries();
-    let retry = retries.begin_retry(&plan).await.unwrap();
-    retries.copy_retry(&plan, &retry).await.unwrap();
+    world.change(|instance| instance.paused = true).await;
+    world.command(retry.id, BatchCommand::Start).await;
     world.command(retry.id, BatchCommand::Cancel).await;
+    world.change(|instance| instance.paused = false).await;
 
     assert_eq!(world.resent(id, &[]).await, [1, 2]);
     assert_eq!(world.resent(retry.id, &[Ending::Cancelled]).await, [0]);

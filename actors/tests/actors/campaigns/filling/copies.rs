@@ -9,7 +9,7 @@ use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::webhooks::EventKind;
 
 use super::{block, create_batch_with_100_rows, message_count};
-use crate::support::batches::{copy_audience, finish_retry, new_batch, rows, send_request};
+use crate::support::batches::{club, copy_audience, finish_retry, new_batch, rows, send_request};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::per_second;
 use crate::support::simulated_receiver::SimulatedReceiver;
@@ -155,7 +155,7 @@ async fn start_that_a_copy_prevents_is_reported_once() {
     let mut new = new_batch(std::slice::from_ref(&instance));
     new.start_at = Some(engine.clock().now() + Duration::from_secs(10));
     let draft = batches.create(account, new).await.unwrap().record;
-    let audience = Audience::default();
+    let (_, audience) = club(engine.contacts(), account, 100).await;
     batches.begin_copy(&draft, &audience).await.unwrap();
     let slow_copy = batches.upload(account, draft.id, 0).await.unwrap();
 

@@ -6,8 +6,10 @@ use std::time::Duration;
 use rand::RngExt;
 use zajil_model::cluster::lease::NodeId;
 
+use super::FAULTS_DURATION;
 use super::schedule::{Recovery, WrongClocks};
 use crate::rare::Rare;
+use crate::variant::Variant;
 use crate::wire::End;
 use crate::world::World;
 
@@ -28,6 +30,11 @@ impl World {
         }
         if nodes.is_empty() {
             return;
+        }
+        // This safeguard matters only if a node lacks the database until others have taken over its
+        // shards, which few seeds would bring about by chance.
+        if self.variant == Variant::NoLeaseCheck {
+            return self.disturb_database_link(nodes[0], self.now() + FAULTS_DURATION);
         }
         let node = nodes[self.random.random_range(0..nodes.len())];
         let lasts = Duration::from_millis(self.random.random_range(500..13_000));

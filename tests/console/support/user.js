@@ -29,12 +29,18 @@ const [ARABIC, WORDS] = ["ar", "words"].map((name) =>
 );
 
 /**
- * Runs a test in each look, signed in at a new node.
+ * The short form uses only the look that asks more: it finds each text by its English one, and so
+ * needs both, and it has no mouse.
+ */
+const USUAL_LOOKS = process.env.ZAJIL_TEST_LONG || process.env.SCREENSHOTS ? LOOKS : LOOKS.slice(1);
+
+/**
+ * Runs a test in each of some looks, signed in at a new node.
  * @param {string} name
  * @param {(user: User, site: Site) => Promise<void>} run
  */
-export function scenario(name, run) {
-  for (const look of LOOKS) {
+export function scenario(name, run, looks = USUAL_LOOKS) {
+  for (const look of looks) {
     test(`${name} (${look.language})`, async (context) => {
       const site = await Site.start(context);
       const user = await User.arrive(context, site, look);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tokio::time::sleep;
+use zajil_model::instance::fault::UPTIME_INTERVAL;
 use zajil_tests::batches::{RecipientFile, import_group};
 use zajil_tests::clock::Stopwatch;
 use zajil_tests::cloud_api::{CloudApi, CloudCluster, CloudScenarioBuilder, People};
@@ -103,6 +104,8 @@ impl<'a> Campaign<'a> {
         let path = customer.create_batch(&new).await;
         let has_begun = async || (meta.request_count() >= 30).then_some(());
         until("the campaign sends", PATIENCE, has_begun).await;
+        // A later start knows of the outage only once the node has recorded that it was running.
+        sleep(UPTIME_INTERVAL * 2).await;
         let person = |message: &Value| {
             let is_recipient = |person: &u32| message["recipient_number"] == phone_number(*person);
             PEOPLE.into_iter().find(is_recipient)

@@ -29,8 +29,8 @@ const [ARABIC, WORDS] = ["ar", "words"].map((name) =>
 );
 
 /**
- * The short form uses only the look that asks more: it finds each text by its English one, and so
- * needs both, and it has no mouse.
+ * The short form uses only the Arabic look, which is the stricter one. It looks up each translation
+ * by its English text, so it needs both texts, and it works the page with the keyboard alone.
  */
 const USUAL_LOOKS = process.env.ZAJIL_TEST_LONG || process.env.SCREENSHOTS ? LOOKS : LOOKS.slice(1);
 

@@ -38,8 +38,8 @@ impl CheckReservation {
 }
 
 owner_request!(
-    /// Request that determines whether the messages with reserved ids exist, or ever will. A claim
-    /// stores it, so it is also a stored form.
+    /// Request that determines whether the messages with reserved ids exist, or ever will. The row of
+    /// an idempotency key stores this request, so its fields must keep their stored names.
     pub struct CheckReservation {
         pub first: MessageId,
         /// Epoch that issued the ids.

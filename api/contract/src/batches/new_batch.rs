@@ -177,6 +177,7 @@ pub(super) fn read_new_batch(form: &mut ObjectReader<'_, '_>) -> NewBatch {
     }
     form.reject_unsupported();
     form.refuse_timing();
+    // `auto_pause` is the only rule of a campaign that is not about timing.
     form.refuse_similar(|field| super::meant_by(field).filter(|rule| *rule == "auto_pause"));
     form.refuse_similar(means_exclude);
     body

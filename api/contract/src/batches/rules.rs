@@ -44,7 +44,8 @@ const OTHER_NAMES: [(&str, &str); 6] = [
     ),
 ];
 
-/// One of the first words before one of the second names a start, as in `send_in` or `deliveryDate`.
+/// A field names a start if a word of the first list is followed by a word of the second list, as in
+/// `send_in` or `deliveryDate`.
 const ACTS_AND_TIMES: [&str; 2] = [
     "send sending start deliver delivery dispatch run begin launch execute publish resume remind \
     fire trigger post process",

@@ -52,6 +52,7 @@ impl Timing {
                 let mut members = members.iter();
                 members.find_map(|(name, value)| self.refusal(name, value))
             }
+            // `"send_now": false` gets the same remedy as an unknown field for a later time.
             _ if is_among(field, &SWITCHES_FOR_NOW) => {
                 self.refusal_of("not_before").filter(|_| is_false(value))
             }
@@ -80,7 +81,7 @@ impl Timing {
     }
 }
 
-/// A form has only texts, and Python writes `False`.
+/// Also accepts texts, because a form has no other values, and Python writes `False` into it.
 fn is_false(value: &JsonValue<'_>) -> bool {
     match value {
         JsonValue::Text(text) => matches!(&*text.to_lowercase(), "false" | "no" | "0"),

@@ -24,13 +24,15 @@ use super::{BatchError, BatchRecord, Batches, store};
 mod campaign;
 pub mod earlier;
 pub(super) mod originals;
+mod reminders;
 mod results;
 pub(super) mod retried;
 
 pub use campaign::Campaign;
+pub(crate) use campaign::is_in_audiences;
 pub use retried::Retried;
 
-/// Only batches that have attempts, or are one, have a row.
+/// Only batches that have attempts or reminders, or are an attempt, have a row.
 pub const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(
     Table::Batches,
     "attempts of a batch",
@@ -57,8 +59,18 @@ impl BatchAttempts<'_> {
         Ok(stored_relatives(self.batches.store(), record.id).await?)
     }
 
+    /// Links a batch to the sources of its audience, as their attempt or their reminder.
+    pub(super) async fn link_to_sources(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<(), BatchError> {
+        self.link_follow_up(record, audience).await?;
+        reminders::link(self.batches.store(), record, audience).await
+    }
+
     /// Links a batch to those sources of its audience of which it is an attempt.
-    pub(super) async fn link_follow_up(
+    async fn link_follow_up(
         &self,
         record: &BatchRecord,
         audience: &Audience,
@@ -188,6 +200,8 @@ pub(super) fn inherits_definition(
         && is_attempt(record, rows, source)
 }
 
+/// Whether two batches send the same message: the same text, or the same template with the same
+/// parameters. A file makes a difference only if it is the whole message.
 fn says_the_same(one: &BatchText, other: &BatchText) -> bool {
     let [one, other] = [one, other].map(|text| {
         let template = text.channel_template.as_ref().map(|chosen| {
@@ -196,6 +210,7 @@ fn says_the_same(one: &BatchText, other: &BatchText) -> bool {
         });
         (
             &text.content,
+            text.media.as_ref().filter(|_| text.is_file_alone()),
             BTreeSet::from_iter(&text.variables),
             template,
         )

@@ -62,12 +62,10 @@ impl Batches {
         };
         let time = self.0.ports.clock.now();
         let zones = UnsettledZones::new(&record, &totals, record.sends_from(time));
-        let forecast = prospects.forecast(&record, &totals, &zones, time);
+        let forecast = prospects.forecast(self, &record, &totals, time).await;
         shared.keep_forecast(forecast, now);
         let waiting = prospects.outlooks.waiting(&record, &totals, &zones, time);
-        let check = record
-            .needs_check(time)
-            .then(|| shared.check.lock().clone());
+        let check = record.awaits_check().then(|| shared.check.lock().clone());
         let failures = self.failures(&totals.failures).await?;
         let relatives = self.attempts().relatives(&record).await?;
         // A retry is linked to its ancestors only when its rows are copied.
@@ -93,6 +91,7 @@ impl Batches {
             held_back: totals.held_back,
             retries: relatives.retries().map(|retry| retry.batch).collect(),
             attempts: relatives.attempt_ids().collect(),
+            reminders: relatives.reminders.iter().copied().collect(),
             first_batch: relatives.ancestors.first().copied().or(retried),
             results: totals.results,
             charges_by_day: totals.charges_by_day,

@@ -28,7 +28,7 @@ impl Batches {
         let mut request = MarkCopy::new(record, audience);
         request.inherited = Box::pin(self.attempts().inheritance(record, audience)).await?;
         let view = self.mark_copy(request).await?;
-        Box::pin(self.attempts().link_follow_up(record, audience)).await?;
+        Box::pin(self.attempts().link_to_sources(record, audience)).await?;
         Ok(view)
     }
 

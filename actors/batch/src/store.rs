@@ -312,8 +312,9 @@ pub fn state_for_part(record: &BatchRecord, instance: InstanceId) -> PartState {
         .life()
         .paused_since
         .unwrap_or(record.life().created_at);
-    let checked_until = record.is_checked().then(|| record.life().checked_until());
-    let has_end = record.rules.hours.is_some() || record.rules.end_at.or(checked_until).is_some();
+    let (is_checked, judges_lists) = (record.is_checked(), record.judges_lists());
+    let has_end =
+        record.rules.hours.is_some() || record.rules.end_at.is_some() || is_checked || judges_lists;
     let is_under_way = matches!(phase, PartPhase::Running | PartPhase::Paused);
     let chosen = record.text.channel_template.as_ref();
     let chosen = chosen.filter(|_| !record.lacks_review());
@@ -324,11 +325,19 @@ pub fn state_for_part(record: &BatchRecord, instance: InstanceId) -> PartState {
             .rows_expire_at(now)
             .filter(|_| has_end && is_under_way),
         rate: record.part_rate(instance),
-        checked_until,
+        is_checked,
+        checked_at: record.life().checked_at,
+        judges_lists,
         unconfirmed,
         has_paused_by_itself: record.pause_cause().is_some(),
         is_replaced: record.check_not_replaced().is_err(),
-        seeks_originals: record.retry_of.is_some() || record.excluded_as_reached().next().is_some(),
+        seeks_originals: record.retry_of.is_some()
+            || record.excluded_as_reached().next().is_some()
+            || record
+                .audience
+                .batches
+                .iter()
+                .any(|rows| rows.may_repeat_reminder()),
         reviewed: chosen.map(|chosen| chosen.reviewed_versions()),
     };
     PartState {

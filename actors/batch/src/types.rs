@@ -204,6 +204,9 @@ pub struct BatchView {
     /// Its retries and follow-ups, and the attempts of those, oldest first.
     #[serde(default)]
     pub attempts: Vec<BatchId>,
+    /// Oldest first.
+    #[serde(default)]
+    pub reminders: Vec<BatchId>,
     #[serde(default)]
     pub first_batch: Option<BatchId>,
     #[serde(default)]
@@ -260,6 +263,8 @@ pub struct BatchPorts {
     pub log: Arc<dyn MessageLog>,
     /// Must also read the messages that other nodes own.
     pub queries: Arc<dyn MessageQueries>,
+    /// Returns a message with the text that it was stored with, even if another one was sent.
+    pub as_accepted: Arc<dyn MessageQueries>,
     pub clock: Arc<dyn Clock>,
     /// Issues the ids of messages.
     pub clocks: Arc<ShardClocks>,

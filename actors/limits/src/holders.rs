@@ -6,12 +6,16 @@
 //!
 //! A copy never gives its place back. The next copy reads the stored states of the earlier ones, so
 //! no crash can lose a place that has become free.
+//!
+//! The rows of reminders with the same message compete in the same way, but in a table of their
+//! own. Otherwise a reminder of last week would keep a row of this week from being retried.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
 use zajil_actors_records::batch_parts::StoredBatches;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::context::NodeContext;
@@ -30,6 +34,10 @@ use zajil_tasks::boxed;
 pub const HOLDERS: ExpiringTable<MessageId, CopyIds> =
     ExpiringTable::new(Table::People, "holders", 30, Age::Retention, Personal::No);
 
+/// The rows of reminders that were allowed to be sent, by each row with which they compete.
+pub const REMINDED: ExpiringTable<MessageId, CopyIds> =
+    ExpiringTable::new(Table::People, "reminded", 30, Age::Retention, Personal::No);
+
 /// Time by which a row outlives the retention of its original. The original can be copied for up to
 /// a week longer, and the batch of the copy ends within 37 days.
 const OUTLIVES_ORIGINAL: Duration = Duration::from_secs(45 * 86_400);
@@ -44,8 +52,15 @@ const RECORD_ROWS: usize = 1_000;
 pub struct Holders {
     node: Arc<NodeContext>,
     batches: Arc<dyn StoredBatches>,
-    queues: Arc<GroupQueues<Shard, Request<HoldRows, Vec<MessageId>>>>,
+    queues: Arc<GroupQueues<Lane, Request<HoldRows, Vec<MessageId>>>>,
     periods: Arc<KnownPeriods>,
+}
+
+/// The requests that are decided together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+struct Lane {
+    shard: Shard,
+    of_reminders: bool,
 }
 
 /// The message ids of the copies of one original row, oldest first.
@@ -55,7 +70,7 @@ pub struct CopyIds(Vec<MessageId>);
 owner_request!(
     /// Asks the owner of a shard whether copies of its messages may be sent.
     pub struct HoldRows {
-        shard: Shard,
+        lane: Lane,
         /// Each copy with its original.
         copies: Vec<(MessageId, MessageId)>,
         /// One for each copy.
@@ -67,11 +82,11 @@ owner_request!(
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, holders: &Holders) -> Result<Vec<MessageId>, EngineError> {
-        let (shard, size, owner) = (self.shard, self.copies.len(), holders.clone());
-        let store = move |group| owner.clone().store_group(shard, group);
+        let (lane, size, owner) = (self.lane, self.copies.len(), holders.clone());
+        let store = move |group| owner.clone().store_group(lane, group);
         holders
             .queues
-            .submit(&holders.node.tasks, shard, size, self, store)
+            .submit(&holders.node.tasks, lane, size, self, store)
             .await
     }
 );
@@ -91,26 +106,35 @@ impl Holders {
     pub async fn take(&self, copies: &[MessageId]) -> Result<Vec<bool>, EngineError> {
         let (mut originals, mut denied) = (self.batches.originals(copies).await?, BTreeSet::new());
         loop {
-            let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+            let mut by_lane = BTreeMap::<_, Vec<_>>::new();
             for (&copy, left) in copies.iter().zip(&mut originals) {
                 if !denied.contains(&copy)
                     && let Some((original, tolerance)) = left.pop_first()
                 {
-                    let of_shard = by_shard.entry(original.issuing_shard()).or_default();
-                    of_shard.push(((copy, original), tolerance));
+                    let lane = Lane {
+                        shard: original.issuing_shard(),
+                        of_reminders: tolerance.sent_until.is_some(),
+                    };
+                    by_lane
+                        .entry(lane)
+                        .or_default()
+                        .push(((copy, original), tolerance));
                 }
             }
-            if by_shard.is_empty() {
+            if by_lane.is_empty() {
                 return Ok(copies.iter().map(|id| !denied.contains(id)).collect());
             }
-            let asked = read_all(by_shard.into_iter().map(|(shard, rows)| async move {
+            let asked = read_all(by_lane.into_iter().map(|(lane, rows)| async move {
                 let (copies, tolerances) = rows.into_iter().unzip();
                 let request = HoldRows {
-                    shard,
+                    lane,
                     copies,
                     tolerances,
                 };
-                self.node.shard_router.execute(shard, request, self).await?
+                self.node
+                    .shard_router
+                    .execute(lane.shard, request, self)
+                    .await?
             }));
             denied.extend(asked.await?.into_iter().flatten());
         }
@@ -118,16 +142,20 @@ impl Holders {
 
     async fn store_group(
         self,
-        shard: Shard,
+        Lane {
+            shard,
+            of_reminders,
+        }: Lane,
         group: Vec<HoldRows>,
     ) -> Result<Vec<Vec<MessageId>>, EngineError> {
+        let table = if of_reminders { &REMINDED } else { &HOLDERS };
         // Get the epoch before the reads. The append succeeds only in this epoch, so no other owner
         // can have allowed a copy in between.
         let epoch = self.node.open_epoch(shard).await?;
         let copies = group.iter().flat_map(|request| &request.copies);
         let originals = BTreeSet::from_iter(copies.map(|(_, original)| *original));
         let mut ids = Vec::from_iter(originals);
-        let mut holders = self.read(&ids).await?;
+        let mut holders = self.read(table, &ids).await?;
         ids.extend(holders.values().flat_map(|copies| &copies.0));
         let records = self.node.queries.messages(&ids).await?;
         let states: FxHashMap<_, _> = records
@@ -148,7 +176,7 @@ impl Holders {
                     denied.push(copy);
                 } else if is_new {
                     let (day, hash) = partition_of(original);
-                    changed.put(&HOLDERS, day, hash, original, held);
+                    changed.put(table, day, hash, original, held);
                 }
             }
             results.push(denied);
@@ -164,12 +192,13 @@ impl Holders {
     /// Reads the holders of originals, which must be sorted.
     async fn read(
         &self,
+        table: &ExpiringTable<MessageId, CopyIds>,
         originals: &[MessageId],
     ) -> Result<FxHashMap<MessageId, CopyIds>, StoreError> {
         let mut reads = Vec::new();
         for ids in originals.chunk_by(|one, next| partition_of(*one) == partition_of(*next)) {
             let (day, hash) = partition_of(ids[0]);
-            reads.push(HOLDERS.scan(day, hash).at(&*self.node.store, ids.to_vec()));
+            reads.push(table.scan(day, hash).at(&*self.node.store, ids.to_vec()));
         }
         Ok(read_all(reads).await?.into_iter().flatten().collect())
     }
@@ -217,5 +246,8 @@ mod tests {
         let partition: [&[u8]; 3] = [b"holders", &period, &bucket];
         assert_key(&row.key, Table::People, &partition, &[ONE]);
         assert_eq!(row.value.unwrap(), [TWO, THREE].concat());
+        let partition: [&[u8]; 3] = [b"reminded", &period, &bucket];
+        let key = REMINDED.row(day, hash, id(1)).key;
+        assert_key(&key, Table::People, &partition, &[ONE]);
     }
 }

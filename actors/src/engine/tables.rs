@@ -6,6 +6,7 @@
 //! here. Messages and the change feed are no rows: the store keeps them in its logs, and deletes
 //! them in [`apply_retention`](zajil_storage::Store::apply_retention).
 
+use zajil_actors_records::changed_texts::CHANGED_TEXTS;
 use zajil_storage::Table;
 use zajil_storage::transfer::META_ROWS;
 
@@ -125,7 +126,9 @@ const RECORDS: &[(Declaration, Owner)] = &[
         InPartition,
     ),
     (holders::HOLDERS.declaration, MessageInSort),
+    (holders::REMINDED.declaration, MessageInSort),
     (batch::cells::PIECES.declaration, InPartition),
+    (CHANGED_TEXTS.declaration, InPartition),
     (batch::receipts::RECEIPTS.declaration, InPartition),
     (batch::store::ACCOUNTS.declaration, InValue),
     (batch::store::PARTS.declaration, InPartition),
@@ -318,7 +321,9 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
     ),
     (batch::refused::EXPIRED.declaration, InPartition),
     (batch::restore::MARKED.declaration, Nobody),
+    (batch::retry::cancel::CANCELS.declaration, InValue),
     (batch::totals::COPIED.declaration, InPartition),
+    (batch::watch::SAMPLES.declaration, InPartition),
     (feed::forks::FORKS.declaration, Nobody),
     (feed::restore::KNOWN.declaration, UNTIL_RELEASE),
     (feed::restore::NOTED_UNTIL.declaration, UNTIL_RELEASE),

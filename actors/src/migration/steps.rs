@@ -52,6 +52,11 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
             marketing_cap::earlier::close_pages(store, account.id, now)
         })
     }),
+    Step::new(13, "listing the reminders of campaigns", |task, ()| {
+        task.each_account(|store, account, _| {
+            batch::attempts::earlier::list_reminders(store, account.id)
+        })
+    }),
 ];
 
 pub(super) const WHILE_SERVING: &[Step<Engine>] = &[

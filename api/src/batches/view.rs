@@ -40,10 +40,8 @@ pub(crate) fn show_batch_summary(record: &BatchRecord, now: Timestamp) -> BatchS
         id: record.id.get(),
         name: record.name.clone(),
         state: record.life().state.into(),
-        phase: Some(show_phase(record.phase(now))),
-        phase_cause: record
-            .why_waiting(now)
-            .map(|why| Box::new(Cause::from(&why))),
+        phase: Some(show_phase(record.phase())),
+        phase_cause: record.why_waiting().map(|why| Box::new(Cause::from(&why))),
         sealed: record.life().sealed,
         instances: names.collect(),
         ttl: record.ttl_seconds,
@@ -79,6 +77,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord, now: Timestamp) -> BatchS
         not_before: optional_time(not_before.filter(|at| *at > record.life().created_at)),
         retry_declined: record.rules.retry_declined,
         planned_retry: show_planned_retry(record),
+        running_retry_id: None,
     }
 }
 
@@ -112,19 +111,14 @@ fn show_planned_retry(record: &BatchRecord) -> Option<Box<PlannedRetry>> {
     }))
 }
 
-/// A first batch also shows the plans of its retries. After a failed read, it shows only its own:
+/// A first batch also shows the automatic retries of its retries. After a failed read, it shows only its own:
 /// the request may have had its effect.
 async fn show_with_next_retry(api: &ApiState, view: &BatchView) -> BatchSummary {
     let has_retries = view.record.retry_of.is_none() && !view.retries.is_empty();
     let mut summary = show_batch_summary(&view.record, api.now());
-    if has_retries
-        && let Ok(Some(holder)) = api
-            .batches()
-            .retries()
-            .holder_of_auto_retry(&view.record)
-            .await
-    {
-        summary.planned_retry = show_planned_retry(&holder);
+    if has_retries && let Ok(all) = api.batches().retries().auto_retries(&view.record).await {
+        summary.planned_retry = all.holder().and_then(show_planned_retry);
+        summary.running_retry_id = all.open().map(|retry| retry.id.get()).max();
     }
     summary
 }
@@ -213,6 +207,7 @@ pub(crate) async fn show_batch_detail(
         cost: Some(cost),
         retries: view.retries.iter().map(|id| id.get()).collect(),
         attempts: view.attempts.iter().map(|id| id.get()).collect(),
+        reminders: view.reminders.iter().map(|id| id.get()).collect(),
         first_batch: view.first_batch.map(BatchId::get),
         retry_options,
         retryable_unknown,

@@ -2,6 +2,7 @@
 
 mod about;
 pub(crate) mod detail;
+pub(crate) mod left_out;
 pub(crate) mod people;
 pub(crate) mod retry;
 pub(crate) mod sample;
@@ -12,11 +13,11 @@ use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{
     AcceptBatchTemplate, BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest,
-    CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, RenewBatch,
-    ResumeBatch, SealBatch, StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
+    CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch,
+    SealBatch, StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
 };
 use zajil_contract::causes::{Cause, Translator, code};
-use zajil_contract::overview::{CountedBatch, ListBatchProgress};
+use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::{BatchPhase, BatchState, PauseRule};
@@ -111,9 +112,19 @@ pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
 /// A draft gets its start time only here, because it then sends without a further question.
 pub(crate) async fn start(visit: &Visit) -> Outcome {
     let shown = visit.form.number("people").as_u64();
-    // A campaign to an audience has all its rows, and only a sealed one can finish.
     let api = visit.api().without_key();
     let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
+    // A page that was opened before an edit must not send the old text.
+    if batch.retry_of.is_none()
+        && api
+            .get(GetCampaign::call(batch.id))
+            .await?
+            .edited_in
+            .is_some()
+    {
+        return visit.redirect(&format!("/console/campaigns/{}", batch.id));
+    }
+    // A campaign to an audience has all its rows, and only a sealed one can finish.
     if batch.audience.is_some() && !batch.sealed {
         api.get(SealBatch::call(batch.id)).await?;
     }
@@ -158,10 +169,6 @@ pub(crate) async fn pause(visit: &Visit) -> Outcome {
 
 pub(crate) async fn resume(visit: &Visit) -> Outcome {
     command(visit, ResumeBatch::call(&visit.id), "resume").await
-}
-
-pub(crate) async fn renew(visit: &Visit) -> Outcome {
-    command(visit, RenewBatch::call(&visit.id), "start").await
 }
 
 pub(crate) async fn accept_template(visit: &Visit) -> Outcome {
@@ -310,14 +317,6 @@ fn is_paused_copy(batch: &BatchSummary) -> bool {
 /// Whether a draft sends as soon as it has its rows.
 fn starts_after_copy(batch: &BatchSummary) -> bool {
     batch.start_at.is_none() && batch.copy.as_ref().is_some_and(|copy| copy.starts)
-}
-
-fn has_old_values(campaign: &BatchDetail) -> bool {
-    let rule = campaign
-        .pause
-        .as_ref()
-        .and_then(|pause| pause.rule.as_ref());
-    rule == Some(&PauseRule::ValuesChanged)
 }
 
 fn has_deleted_group(batch: &BatchSummary) -> bool {

@@ -117,8 +117,13 @@ pub(crate) async fn copy(visit: &Visit) -> Outcome {
     let mut message = Step::Message.form(&draft);
     message.set("name", origin::name_of_copy(visit, &name(visit, &draft)));
     draft.forms.extend([Step::Message.entry(&message)]);
-    // The copy of an edit is a campaign of its own.
+    // The copy of an edit is a campaign of its own, which needs its own list.
     draft.forms.remove(edit::EDITED);
+    let mut people = Step::Recipients.form(&draft);
+    if people.text("source") == plan::KEPT_LIST {
+        people.set("source", "file");
+        draft.forms.extend([Step::Recipients.entry(&people)]);
+    }
     let new = NewDraft::fields().forms(draft.forms).list_of(draft.id);
     let copy = visit.get(CreateDraft::call(new)).await?;
     visit.redirect(&Step::Message.address(&copy))

@@ -4,6 +4,11 @@
 //! follow-up whose audience takes the row. Such a batch is an *attempt*, and the row of the first
 //! batch is the *original* of all its copies. A batch that sends the same message to everybody whom
 //! the first has not reached is an attempt too. Its rows find their originals by their people.
+//!
+//! Any other batch that takes rows of a campaign is a *reminder* of it, with results of its own.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +23,10 @@ use crate::time::Timestamp;
 /// Further follow-ups are not listed, but their rows are still sent only once.
 pub const MAX_ATTEMPTS: usize = 100;
 
+/// Time after a reminder in which its person does not get the same message from another one. A
+/// repetition within a day is nearly always a mistake, such as two colleagues with the same idea.
+pub const REMINDER_GAP: Duration = Duration::from_hours(24);
+
 /// Number of copies that are remembered for an original. A copy is added only when all earlier ones
 /// are unsent, so the older ones matter only if the channel delivers one after its failure.
 const MAX_HOLDERS: usize = 20;
@@ -29,6 +38,9 @@ pub struct Relatives {
     pub ancestors: Vec<BatchId>,
     /// Its attempts and the attempts of those, oldest first.
     pub attempts: Vec<Attempt>,
+    /// The latest reminders of the batch and of its attempts.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reminders: BTreeSet<BatchId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +73,8 @@ pub struct Tolerance {
     pub unknown_until: Option<Timestamp>,
     /// An original that still waits, because it has to become a holder itself before it leaves.
     pub waiting_original: bool,
+    /// Messages that have left by this time. Set only if the rows of reminders compete.
+    pub sent_until: Option<Timestamp>,
 }
 
 impl Relatives {
@@ -68,6 +82,13 @@ impl Relatives {
         let is_listed = self.attempt_ids().any(|listed| listed == attempt.batch);
         if !is_listed && self.attempts.len() < MAX_ATTEMPTS {
             self.attempts.push(attempt);
+        }
+    }
+
+    pub fn add_reminder(&mut self, reminder: BatchId) {
+        self.reminders.insert(reminder);
+        if self.reminders.len() > MAX_ATTEMPTS {
+            self.reminders.pop_first();
         }
     }
 
@@ -125,7 +146,10 @@ pub fn hold_row(
     state: impl Fn(MessageId) -> Option<MessageState>,
 ) -> bool {
     let has_let_go = |state: MessageState| {
+        let arrived_at = state.delivered_at.or(state.read_at);
+        let left_at = state.sent_at.or(arrived_at).or(state.ended_at);
         Standing::of(&state).is_free()
+            || left_at.is_some_and(|at| Some(at) <= tolerance.sent_until)
             || (state.status == Status::Unknown && state.ended_at <= tolerance.unknown_until)
     };
     let is_original_free = state(original).is_none_or(|state| {
@@ -184,7 +208,14 @@ mod tests {
             waiting_original: true,
             ..strict
         };
+        let sent_until = |seconds| Tolerance {
+            sent_until: Some(Timestamp::from_seconds(seconds)),
+            ..waiting
+        };
         for (of_original, of_holder, tolerance, is_allowed) in [
+            (Some(Delivered), Some(Unknown), sent_until(10), true),
+            (Some(Delivered), Some(Expired), sent_until(9), false),
+            (Some(Pending), Some(Unknown), sent_until(9), false),
             (Some(Expired), Some(Expired), strict, true),
             (None, Some(Expired), strict, true),
             (Some(Delivered), Some(Expired), strict, false),
@@ -265,6 +296,17 @@ mod tests {
 
             assert_eq!(Standing::of(&state), standing, "{events:?}");
         }
+    }
+
+    #[test]
+    fn only_the_latest_reminders_are_listed() {
+        let (mut relatives, id) = (Relatives::default(), |number| BatchId::new(number).unwrap());
+
+        for number in (1..=120).chain([1, 120]) {
+            relatives.add_reminder(id(number));
+        }
+
+        assert_eq!(relatives.reminders, (21..=120).map(id).collect());
     }
 
     #[test]

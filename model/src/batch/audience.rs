@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::contacts::Contact;
 use crate::contacts::column::{Condition, DateOrder};
 use crate::id::BatchId;
 use crate::message::lifecycle::{MessageState, Status};
@@ -62,7 +63,7 @@ pub struct EarlierRows {
     /// Whether each row has the best outcome among its [attempts](super::attempts).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_attempts: bool,
-    /// Whether unsent rows are also taken if another attempt has them.
+    /// Whether people get the message although another attempt or reminder sends it to them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub again: bool,
 }
@@ -95,6 +96,16 @@ pub enum SourceKind {
     Group,
     #[serde(rename = "b")]
     Batch,
+    /// The row of an earlier batch that was made from a contact.
+    #[serde(rename = "c")]
+    BatchOfContacts,
+}
+
+impl SourceKind {
+    /// Whether such a row has the values of its contact.
+    pub const fn is_contact(self) -> bool {
+        !matches!(self, Self::Batch)
+    }
 }
 
 crate::listed_enum! {
@@ -102,12 +113,12 @@ crate::listed_enum! {
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum AudienceMode {
-        /// Skip the people who no longer belong to the audience.
+        /// Send the current values of contacts, and skip the people who have left the audience.
         #[default]
         Checked => "checked",
         /// Do the same, and at the start also add the people who have joined its groups.
         Growing => "growing",
-        /// Send to the people who were copied.
+        /// Send to the people who were copied, with the values that they had then.
         Fixed => "fixed",
     }
 }
@@ -123,6 +134,11 @@ impl Audience {
 
     pub const fn has_contacts(&self) -> bool {
         self.all_contacts || !self.groups.is_empty()
+    }
+
+    /// Whether a contact is in one of the groups.
+    pub fn includes(&self, contact: &Contact) -> bool {
+        self.all_contacts || contact.groups().any(|group| self.groups.contains(&group))
     }
 
     /// Returns the groups to read. `None` stands for all contacts, who include every group.
@@ -177,7 +193,9 @@ impl Audience {
     pub fn can_lose(&self, kind: SourceKind) -> bool {
         match kind {
             SourceKind::Group => self.has_contacts(),
-            SourceKind::Batch => self.batches.iter().any(|rows| rows.outcome.is_reaction()),
+            SourceKind::Batch | SourceKind::BatchOfContacts => {
+                self.batches.iter().any(|rows| rows.outcome.is_reaction())
+            }
         }
     }
 }
@@ -221,6 +239,11 @@ impl EarlierRows {
             with_attempts: false,
             again: false,
         }
+    }
+
+    /// Whether a batch that takes these rows may have to give way to another reminder.
+    pub const fn may_repeat_reminder(&self) -> bool {
+        !self.again && !self.outcome.is_unsent()
     }
 
     /// Judges a row by its own message, and by the `best` one among its attempts. A reaction to the

@@ -78,6 +78,9 @@ fn result_has_retries_but_no_follow_ups() {
                 assert!(shown.contains("cancelled 1"), "{shown}");
                 assert!(shown.contains("Follow-ups have their own"), "{shown}");
             }
+            let shown = text(format!("show {named}"));
+            let (_, follow_ups) = shown.split_once("Reminders and follow-ups:").expect(&shown);
+            assert!(line(follow_ups, "rest").contains("finished"), "{shown}");
             let report = text(format!("report {named}"));
             assert_eq!(report.matches(",cancelled,").count(), 1, "{report}");
         }

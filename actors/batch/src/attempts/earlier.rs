@@ -1,4 +1,5 @@
-//! Converts the retries and follow-ups of Zajil 0.3 and 0.4, which have two tables of their own.
+//! Converts the retries and follow-ups of Zajil 0.3 and 0.4, which have two tables of their own,
+//! and lists the reminders of 0.8 and earlier with their campaigns.
 
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all};
@@ -8,8 +9,8 @@ use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_storage::{MessageRecord, RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::link;
 use super::originals::rows_of_person;
+use super::{link, reminders};
 use crate::list_order::row_of;
 use crate::store::BATCHES;
 use crate::{BatchError, BatchRecord};
@@ -56,6 +57,35 @@ pub async fn convert(store: &dyn RowStore, account: AccountId) -> Result<(), Sto
     Ok(())
 }
 
+/// Lists the reminders of an account with their campaigns.
+#[boxed]
+pub async fn list_reminders(store: &dyn RowStore, account: AccountId) -> Result<(), StoreError> {
+    let mut scan = BATCHES.scan(account);
+    while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+        for record in rows.iter().filter_map(|row| row.value().ok()) {
+            // A retry has the audience of its first batch.
+            if record.retry_of.is_none() {
+                let linked = reminders::link(store, &record, &record.audience).await;
+                unless_damaged(linked, record.id)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A batch whose links are damaged must not hold up the others.
+fn unless_damaged(linked: Result<(), BatchError>, batch: BatchId) -> Result<(), StoreError> {
+    match linked {
+        Ok(()) => Ok(()),
+        Err(BatchError::Store(error @ StoreError::Corrupt { .. })) => {
+            tracing::warn!(%batch, %error, "cannot link a campaign to an earlier one");
+            Ok(())
+        }
+        Err(BatchError::Store(error)) => Err(error),
+        Err(error) => Err(StoreError::io("link a campaign to an earlier one", error)),
+    }
+}
+
 /// Returns the deletion of the attempt's earlier row.
 async fn link_to(
     store: &dyn RowStore,
@@ -66,15 +96,7 @@ async fn link_to(
     // The rows do not say whether a follow-up has taken all rows, or the cancelled ones.
     let has_cancelled_rows = source.life().state == BatchState::Cancelled;
     let inherits = is_retry || has_cancelled_rows || source.retry_of.is_some();
-    match link(store, attempt, source.id, inherits).await {
-        Ok(()) => {}
-        // A batch whose links are damaged cannot be retried, and must not hold up the others.
-        Err(BatchError::Store(error @ StoreError::Corrupt { .. })) => {
-            tracing::warn!(batch = %source.id, %error, "cannot link an attempt of a campaign");
-        }
-        Err(BatchError::Store(error)) => return Err(error),
-        Err(error) => return Err(StoreError::io("link the attempts of a campaign", error)),
-    }
+    unless_damaged(link(store, attempt, source.id, inherits).await, source.id)?;
     Ok(if is_retry {
         RETRY_LISTS.row(source.id, ()).delete()
     } else {

@@ -3,8 +3,12 @@
 //! A copy names its original. For a row from a list or a group, the person is searched in the
 //! campaign. Somebody whom the first batch lacks may still be in two of its attempts, and a row
 //! that is sent again on purpose names no original. So such rows count as further originals.
+//!
+//! The row of a [reminder](super::reminders) holds itself, and its person's rows in the other
+//! reminders with the same message. Of any two such rows, the later one to ask finds the earlier.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use zajil_actors_records::batch_parts::Originals;
@@ -18,6 +22,7 @@ use zajil_model::people::address::Address;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::earlier;
+use super::reminders::OtherReminders;
 use crate::{BLOCK_ROWS, BatchRecord, Batches, Campaign, Duplicates, store};
 
 /// Serves one group of rows, for which it reads each batch once.
@@ -27,6 +32,8 @@ pub(crate) struct OriginalSearch<'a> {
     records: BTreeMap<BatchId, BatchRecord>,
     /// The campaigns of those batches that are no retries.
     campaigns: BTreeMap<BatchId, Campaign>,
+    /// Has an entry for the batch of each row that asks.
+    reminders: BTreeMap<BatchId, Option<OtherReminders>>,
 }
 
 impl<'a> OriginalSearch<'a> {
@@ -36,6 +43,7 @@ impl<'a> OriginalSearch<'a> {
             node,
             records: BTreeMap::new(),
             campaigns: BTreeMap::new(),
+            reminders: BTreeMap::new(),
         }
     }
 
@@ -47,6 +55,14 @@ impl<'a> OriginalSearch<'a> {
         let sources = queries.messages(&named).await?;
         for row in rows.iter().chain(sources.iter().flatten()) {
             self.read_batch_of(row).await?;
+        }
+        for id in rows.iter().filter_map(|row| row.chunk.queue.batch()) {
+            if let Some(record) = self.records.get(&id)
+                && let Entry::Vacant(entry) = self.reminders.entry(id)
+            {
+                let attempts = self.batches.attempts();
+                entry.insert(attempts.other_reminders(record, &record.audience).await?);
+            }
         }
         let mut searches = Vec::new();
         for (row, source) in rows.iter().zip(&sources) {
@@ -78,20 +94,33 @@ impl<'a> OriginalSearch<'a> {
         row: &MessageRecord,
         source: Option<&MessageRecord>,
     ) -> Result<Originals, StoreError> {
-        let retry = row
-            .chunk
-            .queue
-            .batch()
-            .and_then(|id| self.records.get(&id)?.retry_of);
+        let batch = row.chunk.queue.batch().and_then(|id| self.records.get(&id));
+        let retry = batch.and_then(|batch| batch.retry_of);
         let tolerance = Tolerance {
             unknown_until: retry.and_then(|retry| retry.unknown_until),
-            waiting_original: false,
+            ..Tolerance::default()
         };
         let named = match row.message().copy_of {
             None if retry.is_some() => earlier::find_original(self.node, row).await?,
             named => named,
         };
         let mut originals = Originals::new();
+        if let Some(batch) = batch
+            && let Some(Some(others)) = self.reminders.get(&batch.id)
+        {
+            let tolerance = Tolerance {
+                waiting_original: true,
+                sent_until: Some(others.sent_until),
+                ..tolerance
+            };
+            let rivals = Vec::from_iter(others.batches.iter().map(|other| (other, tolerance)));
+            // Even without rivals: one may be created before this row has left.
+            originals.insert(row.id(), tolerance);
+            originals.extend(
+                self.search_person(batch, row, &rivals, MessageRecord::id)
+                    .await?,
+            );
+        }
         if let Some(source) = source
             && let Some(campaign) = source
                 .chunk
@@ -100,23 +129,35 @@ impl<'a> OriginalSearch<'a> {
                 .and_then(|id| self.campaigns.get(&id))
             && (named.is_some() || campaign.is_rest())
         {
-            originals = self.search_person(campaign, source, tolerance).await?;
+            let of_attempt = Tolerance {
+                waiting_original: true,
+                ..tolerance
+            };
+            let rivals = Vec::from_iter(campaign.rivals().map(|member| {
+                let is_ancestor = campaign.is_ancestor(member);
+                (member, if is_ancestor { tolerance } else { of_attempt })
+            }));
+            originals.extend((!rivals.is_empty()).then_some((source.id(), of_attempt)));
+            let found =
+                self.search_person(campaign.batch(), source, &rivals, MessageRecord::original);
+            originals.extend(found.await?);
         }
         originals.extend(named.map(|id| (id, tolerance)));
         Ok(originals)
     }
 
+    /// Finds the counterpart of a row of `batch` in each rival. `held` says which id stands for it.
     async fn search_person(
         &self,
-        campaign: &Campaign,
+        batch: &BatchRecord,
         row: &MessageRecord,
-        tolerance: Tolerance,
+        rivals: &[(&BatchRecord, Tolerance)],
+        held: fn(&MessageRecord) -> MessageId,
     ) -> Result<Originals, StoreError> {
-        let rivals = Vec::from_iter(campaign.rivals());
         if rivals.is_empty() {
             return Ok(Originals::new());
         }
-        let (batch, identity) = (campaign.batch(), &self.batches.0.ports.identity);
+        let identity = &self.batches.0.ports.identity;
         let person = identity
             .addresses_of(batch.account, &row.message().recipient)
             .await?;
@@ -127,22 +168,14 @@ impl<'a> OriginalSearch<'a> {
             own.dedup_by_key(|row| row.id());
         }
         let position = own.partition_point(|other| other.id() < row.id());
-        let of_attempt = Tolerance {
-            waiting_original: true,
-            ..tolerance
-        };
-        let mut originals = Originals::from([(row.id(), of_attempt)]);
+        let mut originals = Originals::new();
         let mut seen = Vec::from_iter(own.iter().map(MessageRecord::id));
-        for member in rivals {
-            let is_ancestor = campaign.is_ancestor(member);
+        for &(member, tolerance) in rivals {
             let mut other = rows_of_person(self.node, member, &person).await?;
-            other.retain(|other| !seen.contains(&other.original()));
-            seen.extend(other.iter().map(MessageRecord::original));
+            other.retain(|other| !seen.contains(&held(other)));
+            seen.extend(other.iter().map(held));
             if let Some(at) = counterpart(&contents(&own), position, &contents(&other)) {
-                originals.insert(
-                    other[at].original(),
-                    if is_ancestor { tolerance } else { of_attempt },
-                );
+                originals.insert(held(&other[at]), tolerance);
             }
         }
         Ok(originals)

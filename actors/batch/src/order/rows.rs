@@ -3,6 +3,7 @@
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::order::Kept;
 use zajil_model::contacts::Contact;
+use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
@@ -16,8 +17,11 @@ pub struct AudienceRows<'a> {
     pub cells: RowReader,
     /// Whether all rows come from contacts.
     needs_contacts: bool,
+    has_kept_rows: bool,
     /// Language columns of the earlier batches, if the new one sends a template without any.
     dropped_languages: Vec<String>,
+    /// The latest other reminder that sends the same message at about the same time.
+    same_reminder: Option<BatchId>,
 }
 
 impl Batches {
@@ -42,10 +46,13 @@ impl Batches {
         if let Some(kept) = kept {
             reader.begin_with(self.kept_rows(record, kept).await?);
         }
+        let others = self.attempts().other_reminders(record, audience).await?;
         Ok(AudienceRows {
+            same_reminder: others.and_then(|others| Some(others.batches.last()?.id)),
             reader,
             cells,
             needs_contacts: kept.is_none() && audience.batches.is_empty(),
+            has_kept_rows: kept.is_some(),
             dropped_languages: self.dropped_languages(record, audience).await?,
         })
     }
@@ -90,12 +97,13 @@ impl AudienceRows<'_> {
         let held = held.map(|(batch, rows)| problem::rows_in_other_attempt(batch, rows));
         let repeated = gaps.repeated.iter();
         let repeated = repeated.map(|(batch, rows)| problem::rows_repeated(batch, rows));
-        let nobody = (self.reader.rows() == 0).then_some(problem::audience_empty());
+        let nobody = (self.reader.rows() == 0 && !self.has_kept_rows).then(problem::audience_empty);
         self.missing_columns()
             .into_iter()
             .chain(deleted)
             .chain(held)
             .chain(repeated)
+            .chain(self.same_reminder.map(problem::reminder_repeated))
             .chain(nobody)
             .chain(self.dropped_languages())
             .chain(self.cells.warnings())

@@ -52,6 +52,8 @@ request_body! {
         /// `cancelled`, `failed` or `expired`.
         with_attempts: Option<bool>,
         /// Whether unsent rows are taken even if another attempt has sent them, or is going to.
+        /// In a reminder: whether people get the message even if another reminder of the campaign
+        /// has sent it to them in the last 24 hours.
         /// In an exclusion: whether everybody who is not excluded gets the same message again.
         /// Some people then get both messages. Default: false.
         again: Option<bool>,
@@ -101,7 +103,7 @@ pub struct ExcludedRows {
     /// Whether each row has the best outcome among all attempts of the campaign.
     #[serde(default)]
     pub with_attempts: bool,
-    /// Whether unsent rows are taken even if another attempt has them.
+    /// Whether people get the message even if another attempt or reminder sends it to them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub again: bool,
 }

@@ -131,6 +131,10 @@ pub struct BatchSummary {
     /// of lists, a first campaign also shows the plans of its retries here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned_retry: Option<Box<PlannedRetry>>,
+    /// The automatic retry that has begun and not ended. Only a first campaign shows it, and not in
+    /// lists. A cancel of that campaign cancels the retry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running_retry_id: Option<u64>,
     /// The groups and campaigns that it has taken as audiences.
     pub audience: Option<Exclusion>,
     /// `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
@@ -255,6 +259,10 @@ pub struct BatchDetail {
     /// its unsent rows, and the attempts of those.
     #[serde(default)]
     pub attempts: Vec<u64>,
+    /// Ids of its latest 100 reminders, oldest first: the campaigns whose audience has taken its
+    /// rows, and that are no attempts.
+    #[serde(default)]
+    pub reminders: Vec<u64>,
     /// If this is a later attempt: the id of the campaign's first attempt.
     pub first_batch: Option<u64>,
     /// The retries that are possible now, and that would take at least one row.

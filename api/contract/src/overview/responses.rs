@@ -159,6 +159,11 @@ pub struct CampaignDetail {
     pub first_id: u64,
     /// The latest 20 retries with their own figures, oldest first.
     pub retries: Vec<CountedBatch>,
+    /// The latest 20 reminders and follow-ups of `batch`, each with its retries, oldest first.
+    #[serde(default)]
+    pub follow_ups: Vec<CountedBatch>,
+    /// If `batch` has not begun: id of the draft in which a user of the console is editing it.
+    pub edited_in: Option<u64>,
     /// Id of a retry that has not ended: a running one, or else a paused one or a draft.
     pub open_retry_id: Option<u64>,
     /// Whether all numbers of `batch` are simulated.

@@ -1,6 +1,8 @@
 //! Routes that list batches with their progress, and show one together with its retries.
 
 use zajil_actors::batch::{BatchFilter, BatchRecord, Retried};
+use zajil_actors::directory::DirectoryError;
+use zajil_actors::drafts::DraftId;
 use zajil_actors::engine::Totals;
 use zajil_contract::overview::{
     CampaignDetail, CountedBatch, CountedBatches, GetCampaign, ListBatchProgress,
@@ -21,8 +23,8 @@ use crate::edge::error::{Answer, ApiError};
 use crate::state::ApiState;
 use crate::stats::counts;
 
-/// Number of retries that a campaign lists. Few campaigns have more than two.
-const SHOWN_RETRIES: usize = 20;
+/// Number of retries that a campaign lists, and of follow-ups. Few campaigns have more than two.
+const SHOWN_RELATIVES: usize = 20;
 
 pub(super) async fn list_batch_progress(call: &Call<ListBatchProgress>) -> Answer<CountedBatches> {
     let (state, below) = (call.query.state, call.query.cursor.map(|cursor| cursor.0));
@@ -66,8 +68,15 @@ pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDet
             Box::pin(show_batch_detail(call, &view, Vec::new())).await
         }
     };
-    let latest = retried.retries.len().saturating_sub(SHOWN_RETRIES);
+    let latest = retried.retries.len().saturating_sub(SHOWN_RELATIVES);
+    let shown = if retried.merged.is_some() {
+        &retried.first
+    } else {
+        &record
+    };
     Ok(CampaignDetail {
+        follow_ups: Box::pin(follow_ups(call, shown)).await?,
+        edited_in: edited_in(call, shown).await?.map(DraftId::get),
         batch,
         is_merged: retried.merged.is_some(),
         first_id: retried.first.id.get(),
@@ -75,6 +84,39 @@ pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDet
         open_retry_id: retried.open_retry().map(|retry| retry.id.get()),
         is_simulated: record.is_simulated(),
     })
+}
+
+async fn follow_ups(caller: &Caller, record: &BatchRecord) -> Answer<Vec<CountedBatch>> {
+    let mut records = caller.batches().attempts().follow_ups(record).await?;
+    records.retain(|record| may_use(caller, record));
+    let latest = records.len().saturating_sub(SHOWN_RELATIVES);
+    campaigns(caller, &records[latest..], false).await
+}
+
+/// An edit lasts until its draft is deleted, or the campaign of the draft has replaced the batch or
+/// failed to. A cancelled batch cannot go on by itself, so it always leads to its draft.
+async fn edited_in(api: &ApiState, record: &BatchRecord) -> Answer<Option<DraftId>> {
+    let (batches, life) = (api.batches(), record.life());
+    if life.started_at.is_some() {
+        return Ok(None);
+    }
+    let Some(id) = batches.provenance(record.id).await?.reopened_as else {
+        return Ok(None);
+    };
+    let draft = match api.drafts().get(record.account, id).await {
+        Err(DirectoryError::NotFound(_)) => return Ok(None),
+        draft => draft?,
+    };
+    let is_over = match draft.batch.filter(|_| !life.state.is_ended()) {
+        Some(new) => batches
+            .record(record.account, new)
+            .await?
+            .life()
+            .state
+            .is_ended(),
+        None => false,
+    };
+    Ok((!is_over).then_some(id))
 }
 
 pub(super) async fn counted(api: &ApiState, records: &[BatchRecord]) -> Answer<Vec<CountedBatch>> {

@@ -1,7 +1,6 @@
 //! One campaign from its draft to its result, live. Its figures include its retries.
 
 use askama::Template;
-use zajil_contract::batches::drafts::GetDraft;
 use zajil_contract::batches::{BatchDetail, BatchWait, FailedRows, GetBatch};
 use zajil_contract::overview::{CountedBatch, GetCampaign};
 use zajil_contract::route::encoded;
@@ -13,10 +12,10 @@ use super::about::About;
 use super::people::button_label;
 use super::retry::retries_to_repeat;
 use super::{
-    earliest_start, has_deleted_group, has_old_values, is_copying, is_paused_copy, is_scheduled,
-    people_to_start, shown_cost, shown_state, shown_time, starts_after_copy,
+    earliest_start, has_deleted_group, is_copying, is_paused_copy, is_scheduled, people_to_start,
+    shown_cost, shown_state, shown_time, starts_after_copy,
 };
-use crate::failure::{Failure, Outcome};
+use crate::failure::Outcome;
 use crate::pages::numbers::NumberChoice;
 use crate::pages::rules::Rules;
 use crate::view::OrEmpty;
@@ -35,6 +34,9 @@ struct CampaignPage<'a> {
     /// The batch that the commands act on: an open retry, or else the campaign itself.
     current: BatchDetail,
     retries: Vec<CountedBatch>,
+    follow_ups: Vec<CountedBatch>,
+    /// The draft in which somebody is editing the campaign.
+    edited_in: Option<u64>,
     /// Whether the campaign or one of its retries has messages that can be sent again.
     offers_retry: bool,
     /// Whether the figures of `campaign` include its retries.
@@ -70,6 +72,10 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     if let Some(id) = batch.replaced_by {
         return visit.redirect(&format!("/console/campaigns/{id}"));
     }
+    let follows_edit = is_discarded && visit.may_send() && !visit.is_poll();
+    if let Some(id) = found.edited_in.filter(|_| follows_edit) {
+        return visit.redirect(&format!("/console/drafts/{id}"));
+    }
     let is_chosen = |retry: &&CountedBatch| {
         retry.batch.ended_at.is_none() && visit.form.number("retry") == retry.batch.id
     };
@@ -84,12 +90,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     };
     let mut about = None;
     if !visit.is_poll() || visit.form.text("about") != About::version(&current) {
-        let read = Box::pin(About::read(visit, &found.batch, &current)).await?;
-        let follows_edit = is_discarded && !visit.is_poll();
-        if let Some(id) = open_draft(visit, &read).await?.filter(|_| follows_edit) {
-            return visit.redirect(&format!("/console/drafts/{id}"));
-        }
-        about = Some(read);
+        about = Some(Box::pin(About::read(visit, &found.batch, &current)).await?);
     }
     let offers_retry = super::retry::is_possible(&found.batch)
         || !Box::pin(retries_to_repeat(visit, &found)).await?.is_empty();
@@ -103,19 +104,13 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         campaign: found.batch,
         current,
         retries: found.retries,
+        follow_ups: found.follow_ups,
+        edited_in: found.edited_in.filter(|_| !is_discarded),
         is_merged: found.is_merged,
         first_id: found.first_id,
         is_simulated: found.is_simulated,
         about,
     })
-}
-
-/// Returns the draft in which a campaign is being edited, if the user may open it.
-async fn open_draft(visit: &Visit, about: &About) -> Result<Option<u64>, Failure> {
-    let Some(id) = about.content.reopened_as.filter(|_| visit.may_send()) else {
-        return Ok(None);
-    };
-    Ok(visit.api().find(GetDraft::call(id)).await?.map(|_| id))
 }
 
 impl CampaignPage<'_> {
@@ -148,6 +143,15 @@ impl CampaignPage<'_> {
         } else {
             self.visit.translate("Cancel campaign")
         }
+    }
+
+    /// Whether an automatic retry is planned or running.
+    fn has_auto_retry(&self) -> bool {
+        let (batch, planned) = (
+            &self.campaign.batch,
+            self.campaign.batch.planned_retry.as_ref(),
+        );
+        batch.running_retry_id.is_some() || planned.is_some_and(|retry| retry.at.is_some())
     }
 
     fn has_groups(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Opens a campaign that has not begun in the steps of a draft. When that draft is sent, the engine
 //! replaces the campaign with it.
 
+use askama::Template;
 use zajil_contract::batches::drafts::{CreateDraft, Draft, GetDraft, NewDraft};
 use zajil_contract::batches::{BatchChange, GetBatch, GetBatchContent, UpdateBatch};
 use zajil_contract::words::BatchState;
@@ -18,6 +19,15 @@ pub(super) struct Edited {
     pub(super) batch_id: u64,
     /// `None` if the batch had an audience and no list.
     pub(super) list_name: Option<String>,
+}
+
+/// Stands for the steps of an edit whose campaign has started or was replaced meanwhile.
+#[derive(Template)]
+#[template(path = "drafts/overtaken.html")]
+pub(super) struct Overtaken<'a> {
+    visit: &'a Visit,
+    name: String,
+    batch_id: u64,
 }
 
 pub(crate) async fn reopen(visit: &Visit) -> Outcome {
@@ -72,6 +82,23 @@ impl Edited {
             batch_id: entry.number("batch_id").as_u64()?,
             list_name: entry.optional("list_name").map(str::to_owned),
         })
+    }
+}
+
+impl<'a> Overtaken<'a> {
+    pub(super) async fn read(visit: &'a Visit, draft: &Draft) -> Result<Option<Self>, Failure> {
+        let Some(Edited { batch_id, .. }) = Edited::of(draft) else {
+            return Ok(None);
+        };
+        let found = visit.api().find(GetBatch::call(batch_id)).await?;
+        let batch = found
+            .map(|found| found.batch)
+            .filter(|batch| batch.started_at.is_some() || batch.replaced_by.is_some());
+        Ok(batch.map(|batch| Self {
+            visit,
+            name: batch.name,
+            batch_id,
+        }))
     }
 }
 

@@ -178,6 +178,7 @@ fn take_audience(audience: &Exclusion, people: &mut Form) {
         people.set("batch_id", rows.batch_id);
         people.set("outcome", &rows.outcome);
         people.set("button", rows.button.or_empty());
+        people.set("again", if rows.again { "on" } else { "" });
     } else {
         people.set("source", "groups");
         people.set("group_ids", joined(&audience.group_ids));

@@ -8,6 +8,7 @@ use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
 use zajil_contract::words::RowOutcome;
 
+use super::edit::Overtaken;
 use super::files::{FILES_OF, USES_LINKS, file_field};
 use super::plan::{ALL_CONTACTS, KEPT_LIST, Plan};
 use super::{Step, tabs};
@@ -69,6 +70,9 @@ struct Refused {
 pub(super) async fn render(request: &Visit, draft: Draft, step: Step) -> Outcome {
     if let Some(id) = draft.batch_id {
         return request.redirect(&format!("/console/campaigns/{id}"));
+    }
+    if let Some(page) = Box::pin(Overtaken::read(request, &draft)).await? {
+        return request.render(&page);
     }
     let has_rows = matches!(step, Step::Recipients | Step::Review);
     let needed = if has_rows { step } else { Step::Message };

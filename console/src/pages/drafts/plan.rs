@@ -93,6 +93,14 @@ impl Plan {
         self.visit.form.optional("source").unwrap_or("file")
     }
 
+    /// Whether the chosen outcome of an earlier campaign is one that a reminder can have.
+    pub(super) fn is_reminder(&self) -> bool {
+        !matches!(
+            self.visit.form.text("outcome"),
+            "cancelled" | "failed" | "expired"
+        )
+    }
+
     /// The name of the file from which the rows come.
     pub(super) fn list_name(&self) -> Option<&str> {
         let name = match self.source() {
@@ -286,7 +294,8 @@ impl Plan {
                 let found = self.visit.api().find(GetBatch::call(id)).await?;
                 let has_attempts = found.is_some_and(|batch| !batch.attempts.is_empty());
                 let named = EarlierRows::fields().batch_id(id).outcome(outcome);
-                let named = named.button(button);
+                let again = source == "campaign" && self.is_reminder() && form.has("again");
+                let named = named.button(button).again(again.then_some(true));
                 rows.push(
                     named
                         .with_attempts(has_attempts.then_some(true))

@@ -4,6 +4,7 @@ use zajil_contract::batches::drafts::{DraftStart, GetDraft, StartDraft, TestDraf
 use zajil_contract::causes::code;
 
 use super::Step;
+use super::edit::Overtaken;
 use super::plan::Plan;
 use crate::failure::{Failure, Outcome};
 use crate::pages::campaigns::Tested;
@@ -30,6 +31,9 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     let draft = api.get(GetDraft::call(&visit.id)).await?;
     if let Some(id) = draft.batch_id {
         return visit.redirect(&format!("/console/campaigns/{id}"));
+    }
+    if Box::pin(Overtaken::read(visit, &draft)).await?.is_some() {
+        return visit.redirect(&Step::Review.address(&draft));
     }
     if visit.form.number("revision") != draft.revision {
         return visit.redirect(&format!("{}&done=outdated", Step::Review.address(&draft)));

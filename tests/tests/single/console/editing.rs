@@ -116,6 +116,10 @@ async fn edit_keeps_the_list_and_sends_only_the_new_text() -> Result<()> {
     assert!(batch(&scenario, &scheduled).await["start_at"].is_null());
     let again = user.post(&format!("{scheduled}/edit"), "").await;
     assert_eq!(target(again), draft);
+    user.post(&format!("{scheduled}/start"), "people=2").await;
+    let page = user.get(&scheduled).await.text();
+    assert_has(&page, &format!(r#"href="{draft}">Open the edit"#));
+    assert!(!page.contains("ready to send"), "{page}");
     user.post(
         &draft,
         "name=Monday&instance=number-0&content=Bye+{{child}}",
@@ -150,7 +154,25 @@ async fn edit_keeps_the_list_and_sends_only_the_new_text() -> Result<()> {
         .expect_status(409);
     let next_week = user.get(&copy(&user, &edited).await).await.text();
     assert_has(&next_week, r#"<option value="file" selected>"#);
+    overtaken_edit_becomes_a_new_draft(&scenario, &user).await;
     Ok(())
+}
+
+async fn overtaken_edit_becomes_a_new_draft(scenario: &Scenario, user: &Browser) {
+    let scheduled = schedule_for_tomorrow(user, &prepare(user, APPOINTMENTS).await).await;
+    let draft = target(user.post(&format!("{scheduled}/edit"), "").await);
+    user.post(&draft, "name=Late&instance=number-0&content=Corrected")
+        .await;
+    let id = &batch(scenario, &scheduled).await["id"];
+    api(scenario, "POST", &format!("/batches/{id}/start"), json!({})).await;
+
+    assert_eq!(
+        target(user.post(&format!("{draft}/start"), "").await),
+        draft
+    );
+    assert_has(&user.get(&draft).await.text(), "can no longer replace it");
+    let copy = target(user.post(&format!("{draft}/copy"), "").await);
+    assert_has(&user.get(&copy).await.text(), "Corrected");
 }
 
 #[tokio::test(flavor = "multi_thread")]

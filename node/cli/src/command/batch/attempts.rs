@@ -5,7 +5,7 @@ use zajil_contract::batches::{BatchDetail, CancelBatch, GetBatch, PauseBatch, Re
 use zajil_contract::overview::{CampaignDetail, GetCampaign};
 use zajil_contract::words::BatchState;
 
-use super::{progress, screen};
+use super::{list, progress, screen};
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::lookup::Campaign;
 use crate::exit::{Failure, UsageError};
@@ -58,14 +58,27 @@ pub(super) async fn show(
     let batch = client.call(call).await?;
     output::warnings(&batch);
     if !is_merged {
-        return print_result(client, &batch.data, scope).await.map(drop);
+        let printed = print_result(client, &batch.data, scope).await?;
+        return print_follow_ups(client, &printed).await;
     }
     let mut note = None;
     if let Some(latest) = batch.data.attempts.last() {
         let latest = client.call(GetBatch::call(*latest)).await?.data;
         note = Some(merged_note(&latest));
     }
-    output::print(&screen::text_with_note(&batch.data, note))
+    output::print(&screen::text_with_note(&batch.data, note))?;
+    print_follow_ups(client, &batch.data).await
+}
+
+async fn print_follow_ups(client: &NodeClient, batch: &BatchDetail) -> Result<()> {
+    if batch.reminders.is_empty() && batch.attempts == batch.retries {
+        return Ok(());
+    }
+    let found = if_found(client.call(GetCampaign::call(batch.batch.id)).await)?;
+    match found.map(|reply| reply.data.follow_ups) {
+        Some(all) if !all.is_empty() => output::print(&list::follow_ups(all)),
+        _ => Ok(()),
+    }
 }
 
 /// Prints a batch alone, or its campaign with the retries. Returns the batch whose figures it has

@@ -55,8 +55,9 @@ pub struct AudienceOptions {
     #[arg(default_missing_value = "true", hide_short_help = true)]
     with_attempts: Option<bool>,
     /// When --from-campaign selects cancelled, failed or expired messages, also send to the people
-    /// whom a retry or follow-up already covers. With --exclude-campaign, send to everybody who is
-    /// not excluded. Some recipients then get the message twice.
+    /// whom a retry or follow-up already covers. With other outcomes, also send to those who got the
+    /// same message from another reminder in the last 24 hours. With --exclude-campaign, send to
+    /// everybody who is not excluded. Some recipients then get the message twice.
     #[arg(long)]
     again: bool,
     /// What happens when groups change after you have created the campaign. With `checked`, Zajil

@@ -57,6 +57,15 @@ pub(super) async fn run(client: &NodeClient, search: Option<&str>, json: bool) -
     output::print(&output::table(&rows, &columns))
 }
 
+/// Returns the table of the campaigns that follow another one.
+pub(super) fn follow_ups(campaigns: Vec<CountedBatch>) -> String {
+    let rows = Vec::from_iter(campaigns.into_iter().map(listed));
+    format!(
+        "\nReminders and follow-ups:\n{}",
+        output::table(&rows, COLUMNS)
+    )
+}
+
 async fn campaigns(client: &NodeClient) -> Result<Vec<Listed>> {
     let call = ListBatchProgress::call()
         .as_campaigns(true)

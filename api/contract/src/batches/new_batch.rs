@@ -42,8 +42,9 @@ request_body! {
         /// The campaign does not start if it would send to more people than this. After the start,
         /// an upload that would exceed the limit gets 422.
         max_people: Option<MaxPeople>,
-        /// `checked` (default) skips people who have left the audience or are now excluded.
-        /// `growing` also adds those who join its groups before the start. `fixed` does neither.
+        /// `checked` (default) sends the current values of contacts, and skips people who have left
+        /// the audience or are excluded when their turn comes. `growing` also adds those who join
+        /// its groups before the start. `fixed` sends the rows as they were copied.
         audience_mode: Option<AudienceMode>,
         /// Name for your reference.
         name: Text<1, MAX_NAME>,

@@ -137,9 +137,11 @@ pub struct BatchSummary {
     pub running_retry_id: Option<u64>,
     /// The groups and campaigns that it has taken as audiences.
     pub audience: Option<Exclusion>,
-    /// `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+    /// `checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values
+    /// of its contacts.
     pub audience_mode: Option<AudienceMode>,
-    /// When the last complete check of its audience began. A pause clears it.
+    /// When the last check of all its waiting rows began, usually at the start or at a resume. A
+    /// pause clears it. Each row is also judged at its turn.
     pub audience_checked_at: Option<ApiTime>,
     /// The campaign does not start if it would send to more people than this.
     pub max_people: Option<u64>,
@@ -190,8 +192,7 @@ pub struct BatchDetail {
     /// The campaign itself.
     #[serde(flatten)]
     pub batch: BatchSummary,
-    /// Rows processed so far. Use this value as `from_row` to resume an upload. Until the campaign
-    /// is sealed, a message that was renewed with the values of its contact counts as a further row.
+    /// Rows processed so far. Use this value as `from_row` to resume an upload.
     pub rows_received: u64,
     /// Rows that became messages, without those that a later no of their person has skipped.
     pub taken: u64,

@@ -2,6 +2,7 @@
 
 use zajil_model::access::Permission;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::batch::LeftOut;
 use zajil_model::id::BatchId;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::people::phone::Country;
@@ -10,13 +11,14 @@ use zajil_model::problem;
 
 use super::{
     AsInList, Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail,
-    BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview,
-    PreviewRequest, RetryPreview, TemplateAcceptance, TestMessage, read_added_audience,
-    read_audience_preview, read_batch_change, read_new_batch, read_replacement, read_retry,
+    BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, LeftOutRows, NewBatch,
+    NewRetry, Preview, PreviewRequest, RetryPreview, TemplateAcceptance, TestMessage,
+    read_added_audience, read_audience_preview, read_batch_change, read_new_batch,
+    read_replacement, read_retry,
 };
 use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
-use crate::page::{MessageCursor, Paged, Position};
+use crate::page::{MessageCursor, PageSize, Paged, Position};
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, File, Grant, about, routes};
 use crate::validate::typed::read_strictly;
@@ -151,9 +153,10 @@ routes! {
     /// Cancels a campaign.
     ///
     /// It cannot be started again. After a 200 response, no further messages of the campaign are
-    /// sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its
-    /// retries is going to retry by itself, or was stopped from doing so. The cancel of a first
-    /// campaign or of an automatic retry ends all automatic retries that are not created yet.
+    /// sent. The cancel of a first campaign or of an automatic retry also cancels all automatic
+    /// retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each
+    /// one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has
+    /// such a retry, or if that was cancelled before.
     CancelBatch {
         cancel_batch: POST "/batches/{id}/cancel",
         access: KeyOrUser(Grant::SEND, Sender),
@@ -269,7 +272,8 @@ routes! {
     /// Sends the message of one row to up to five people.
     ///
     /// These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and
-    /// the rules of the campaign, and are not in its figures.
+    /// the rules of the campaign, and are not in its figures. The row of a contact has the current
+    /// values, unless `audience_mode` is `fixed`.
     TestBatch {
         test_batch: POST "/batches/{id}/test",
         access: KeyOrUser(Grant::SEND, Sender),
@@ -315,24 +319,6 @@ routes! {
         path: [id: BatchId],
         body: BatchReplacement,
         read_with: read_replacement,
-        returns: BatchDetail,
-        message: "Campaign replaced successfully",
-        reference: "Batches" [201 = "The new campaign."],
-    }
-
-    /// Gives a campaign the current values of its contacts.
-    ///
-    /// A campaign does this by itself at its start, so you need this route only to see the new
-    /// values earlier. A new campaign with the same people takes its place. If the campaign was
-    /// paused with the rule `values_changed`, the new one starts. A draft keeps its start time.
-    RenewBatch {
-        renew_batch: POST "/batches/{id}/renew",
-        access: KeyOrUser(Grant::SEND, Sender),
-        class: NoTimeout,
-        timing: AtOnce,
-        adds_data: true,
-        audit: BatchUpdated,
-        path: [id: BatchId],
         returns: BatchDetail,
         message: "Campaign replaced successfully",
         reference: "Batches" [201 = "The new campaign."],
@@ -410,8 +396,9 @@ routes! {
             with_attempts: bool = (WITH_ATTEMPTS),
             with_retries: bool = "Whether to report on the whole campaign, as \
                 `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups",
-            left_out: bool = "Whether to add the rows that were left out, with the error \
-                `duplicate`, `excluded` or `opted_out`",
+            left_out: bool = "Whether to add every row that was left out, with the error \
+                `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or \
+                `opted_out`. Each line of the list is then either here or in `refused.csv`",
             conversions: bool = "Whether to add the columns `clicked`, `converted`, \
                 `attributed_by`, `revenue` and `revenue_currency`, which your site reports",
             flow_answers: bool = "Whether to add the answers to a Flow behind all other columns, \
@@ -426,6 +413,24 @@ routes! {
         },
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],
+    }
+
+    /// Lists the rows that a campaign has left out, in the order of its list.
+    ///
+    /// Contacts that did not meet the filter are only counted. A page may be short or empty. Read on
+    /// until `next_cursor` is `null`.
+    ListLeftOutRows {
+        list_left_out_rows: GET "/batches/{id}/left-out",
+        access: User(Viewer),
+        path: [id: BatchId],
+        query: [
+            reason: LeftOut = "Only rows with this reason, such as duplicate. As in the counts of \
+                a campaign, no_consent includes never_asked",
+            per_page: PageSize = (about::PER_PAGE),
+            cursor: RowNumber = (about::CURSOR),
+        ],
+        returns: LeftOutRows,
+        reference: "Batches" [200 = "A page of rows."],
     }
 
     /// Downloads the rows that a campaign refused, as CSV.

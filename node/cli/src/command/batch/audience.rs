@@ -60,10 +60,10 @@ pub struct AudienceOptions {
     /// everybody who is not excluded. Some recipients then get the message twice.
     #[arg(long)]
     again: bool,
-    /// What happens when groups change after you have created the campaign. With `checked`, Zajil
-    /// checks each person again before sending, and skips anyone who has left the group or now
-    /// matches one of the campaign's exclusions. `growing` does the same, and also adds people who
-    /// join the group before the start. `fixed` ignores all changes [default: the mode `checked`].
+    /// What happens when contacts change after you have created the campaign. With `checked`, each
+    /// message gets the current values of its contact, and Zajil skips anyone who has left the
+    /// audience or is excluded when their turn comes. `growing` also adds people who join the group
+    /// before the start. `fixed` ignores all changes [default: the mode `checked`].
     #[arg(long, value_name = "MODE", value_parser = ["checked", "growing", "fixed"])]
     pub(super) audience_mode: Option<String>,
     /// Refuse to start if the campaign has more recipients than this. `none` removes the limit.

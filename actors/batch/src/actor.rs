@@ -20,7 +20,7 @@ use zajil_model::id::Epoch;
 use zajil_model::problem;
 use zajil_model::time::Mono;
 use zajil_storage::TotalsFilter;
-use zajil_storage::{StoreError, Totals, WriteResult};
+use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use super::BatchRecord;
@@ -30,7 +30,7 @@ use super::job::BatchJob;
 use super::order::task::OrderTask;
 use super::outlook::Outlooks;
 use super::review::{ReviewTimes, read_review};
-use super::watch::BatchWatch;
+use super::watch::{BatchWatch, Samples};
 use super::{BatchError, BatchPorts, BatchShared, BatchesInner, rate};
 use update::PendingUpdate;
 
@@ -84,12 +84,12 @@ pub(super) struct BatchActorState {
 impl Actor for BatchActor {
     type Msg = BatchMsg;
     type State = BatchActorState;
-    type Arguments = Version;
+    type Arguments = (Version, Option<Samples>);
 
     async fn pre_start(
         &self,
         _myself: ActorRef<BatchMsg>,
-        stored: Version,
+        (stored, samples): Self::Arguments,
     ) -> Result<BatchActorState, ActorProcessingErr> {
         let state = self.shared.record().life().state;
         // The previous actor may have stored an update without notifying the instances.
@@ -103,7 +103,7 @@ impl Actor for BatchActor {
             waiting: VecDeque::new(),
             notify_at: must_notify.then_some(now),
             reports: BatchReports::new(now),
-            watch: BatchWatch::new(state),
+            watch: BatchWatch::new(&self.shared.record(), samples, self.ports.clock.now()),
             check: None,
             order,
             auto_retry: None,
@@ -121,7 +121,7 @@ impl Actor for BatchActor {
         match message {
             // All instances may ask at once, and must not crowd out a pause.
             BatchMsg::Command(BatchJob {
-                event: Event::CheckAgain(_),
+                event: Event::EndWait(_),
                 ..
             }) if !state.waiting.is_empty() => {}
             BatchMsg::Command(job) if state.busy => {
@@ -278,6 +278,12 @@ impl BatchActor {
         let complete = counts.iter().sum::<u64>() >= accepted_rows;
         let batch = (&*record, self.ports.directory.channels());
         let cause = state.watch.judge(batch, &totals, &outlooks);
+        // Without unsettled rows, the batch is about to end, or has nothing to lose.
+        if rate::unsettled(&counts) > 0
+            && let Some(write) = state.watch.checkpoint(&record, self.ports.clock.now(), now)
+        {
+            self.write_samples(write);
+        }
         if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life().sealed {
             self.begin(myself, state, Event::Settled.into(), 0);
         } else if cause.is_some() {
@@ -288,6 +294,14 @@ impl BatchActor {
         } else if let Some(event) = progress {
             self.ports.events.write_progress(&record, &event);
         }
+    }
+
+    /// Does not wait. If the write fails, the next actor goes on with older samples.
+    fn write_samples(&self, write: RowWrite) {
+        let rows = Arc::clone(&self.ports.rows);
+        self.ports
+            .tracker
+            .spawn(async move { rows.write(vec![write]).await.ok() });
     }
 
     /// Number of rows that became messages.

@@ -1,17 +1,18 @@
 //! Finds out whether a batch and other messages compete for Meta's daily limit, or for the daily
 //! cap of a number.
 
+use std::time::Duration;
+
 use rustc_hash::FxHashSet;
 use zajil_actors_limits::daily_limit::Business;
+use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_model::batch::BatchState;
 use zajil_model::instance::Instance;
 use zajil_model::instance::pace::DailyCap;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
-use zajil_storage::TotalsFilter;
-use zajil_tasks::{boxed, try_join_all};
+use zajil_tasks::boxed;
 
-use super::listing::CONCURRENT_READS;
 use super::outlook::{Outlooks, read_senders};
 use super::{BatchError, BatchRecord, Batches, rate};
 
@@ -50,7 +51,9 @@ impl Batches {
                     other.text.channel_template.is_some()
                         && Business::of(&ports.directory, sender) == business
                 };
-                let others = self.other_batches(record, &shares_limit, now).await?;
+                let others = self
+                    .other_batches(record, &[business], &shares_limit, now)
+                    .await?;
                 let taken = usage.taken_at(record.sends_from(now), &others);
                 let limit = usage.limit_beside(instance.pace.singles_percent);
                 let left = u64::from(limit).saturating_sub(taken);
@@ -96,7 +99,7 @@ impl Batches {
                 continue;
             };
             let shares_cap = |_: &BatchRecord, other: &Instance| other.id == sender.id;
-            let mut others = self.other_batches(record, &shares_cap, now).await?;
+            let mut others = self.other_batches(record, &[], &shares_cap, now).await?;
             let day_end = |at| DailyCap::new(pace, None, at).map(|day| day.usage().ends);
             others.retain(|(from, _)| day_end(*from) == day_end(start));
             let ahead: u64 = others.iter().map(|(_, rows)| rows).sum();
@@ -111,34 +114,25 @@ impl Batches {
         Ok(None)
     }
 
-    /// Returns the start of the newest running and scheduled batches, and their unsent rows on the
-    /// numbers that compete with `record`.
+    /// Returns the start of each neighbour, and its unsent rows on the numbers that compete.
     async fn other_batches(
         &self,
         record: &BatchRecord,
+        businesses: &[Business],
         competes: &(dyn Fn(&BatchRecord, &Instance) -> bool + Sync),
         now: Timestamp,
     ) -> Result<Vec<(Timestamp, u64)>, BatchError> {
-        let mut others = self.unfinished(record.account).await?;
-        others.retain(|other| {
-            other.id != record.id
-                && Some(other.id) != record.replaces()
-                && (other.life().state == BatchState::Running || other.planned_start().is_some())
-        });
-        let (ports, mut reads) = (&self.0.ports, Vec::new());
-        for other in others.iter().rev().take(CONCURRENT_READS) {
-            reads.push(async move {
-                let mut filter = TotalsFilter::of_batch(other);
-                let mut senders = read_senders(other, ports).await?;
-                senders.retain(|sender| competes(other, sender));
-                if senders.is_empty() {
-                    return Ok((other.sends_from(now), 0));
-                }
-                filter.instances = senders.iter().map(|sender| sender.id).collect();
-                let rows = rate::unsettled(&ports.queries.totals(filter).await?.all);
-                Ok::<_, BatchError>((other.sends_from(now), rows))
+        let others = self.neighbours(record, businesses, Lifetime::of(Duration::ZERO));
+        let others = others.await?.into_iter().map(|(other, figures)| {
+            let (outlooks, totals) = &*figures;
+            let parts = totals.by_instance.iter().filter(|(id, _)| {
+                outlooks
+                    .of(*id)
+                    .is_some_and(|(sender, _)| competes(&other, sender))
             });
-        }
-        try_join_all(reads).await
+            let rows = parts.map(|(_, counts)| rate::unsettled(counts)).sum();
+            (other.sends_from(now), rows)
+        });
+        Ok(others.collect())
     }
 }

@@ -64,7 +64,7 @@ impl Batches {
         let zones = UnsettledZones::new(&record, &totals, record.sends_from(time));
         let forecast = prospects.forecast(self, &record, &totals, time).await;
         shared.keep_forecast(forecast, now);
-        let waiting = prospects.outlooks.waiting(&record, &totals, &zones, time);
+        let waiting = prospects.outlooks.waiting(&record, &totals, &zones);
         let check = record.awaits_check().then(|| shared.check.lock().clone());
         let failures = self.failures(&totals.failures).await?;
         let relatives = self.attempts().relatives(&record).await?;

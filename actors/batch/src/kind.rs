@@ -19,8 +19,9 @@ use zajil_storage::{RowStore, StoreError};
 
 use super::actor::{BatchActor, BatchMsg};
 use super::forecast::latest;
+use super::watch::{SAMPLES, Samples};
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
-use super::{BatchRecord, Progress};
+use super::{BatchRecord, Batches, Progress};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
@@ -42,6 +43,7 @@ pub(super) struct LoadedBatch {
     record: BatchRecord,
     stored: Version,
     progress: Progress,
+    samples: Option<Samples>,
 }
 
 impl LoadedBatch {
@@ -55,11 +57,16 @@ impl LoadedBatch {
         let (record, stored) = row.get_with_version(store).await?;
         let record = record.ok_or(BatchError::NotFound)?;
         let progress = store::PROGRESS.row(id, ()).get(store).await?;
+        let mut samples = None;
+        if record.life().state == BatchState::Running {
+            samples = SAMPLES.row(id, ()).get_if_intact(store).await?;
+        }
         Ok(Box::new(Self {
             epoch,
             record,
             stored,
             progress: progress.unwrap_or_default(),
+            samples,
         }))
     }
 
@@ -120,6 +127,7 @@ impl ActorKind for BatchKind {
             record,
             stored,
             progress,
+            samples,
         } = *loaded;
         let now = self.ports.clock.mono();
         let shared = BatchShared::new(Arc::new(record), progress, now);
@@ -129,7 +137,7 @@ impl ActorKind for BatchKind {
             epoch,
             shared: Arc::clone(&shared),
         };
-        spawn(actor, stored, supervisor, |actor| BatchHandle {
+        spawn(actor, (stored, samples), supervisor, |actor| BatchHandle {
             epoch,
             actor,
             shared,
@@ -197,6 +205,10 @@ impl BatchKind {
         only: Option<BTreeSet<Shard>>,
     ) {
         let ports = &actors.kind().ports;
+        if let Some(batches) = actors.kind().batches.upgrade() {
+            let finish = async move { Batches(batches).retries().finish_cancels().await };
+            ports.tracker.spawn(finish);
+        }
         let active = store::active(&*ports.rows, None).await;
         let active = active
             .inspect_err(|error| tracing::warn!(%error, "cannot search for campaigns with work"));
@@ -252,10 +264,9 @@ impl BatchKind {
         let now = kind.ports.clock.mono();
         let mut due = actors.collect(|open| Some(Arc::clone(&open.shared)));
         due.retain(|shared| shared.needs_forecast(now));
-        if !due.is_empty() {
-            let ports = kind.ports.clone();
+        if let Some(batches) = kind.batches.upgrade().filter(|_| !due.is_empty()) {
             kind.ports.tracker.spawn(async move {
-                latest::renew(&ports, &due).await;
+                latest::renew(&Batches(batches), &due).await;
                 drop(alone);
             });
         }

@@ -23,7 +23,9 @@ use zajil_tasks::boxed;
 
 use actor::BatchMsg;
 use check::MAX_CONCURRENT_CHECKS;
+use declined::DeclinedRow;
 use forecast::latest::LatestForecast;
+use forecast::neighbours::NeighbourCache;
 use kind::{BatchKind, LoadedBatch};
 use order::list::MAX_CONCURRENT_LISTS;
 use order::wait::OrderStatus;
@@ -36,7 +38,6 @@ pub mod attempts;
 mod audience;
 pub mod cells;
 pub mod change;
-mod changed_columns;
 pub mod check;
 mod chunks;
 pub mod command;
@@ -85,9 +86,10 @@ mod shown_columns;
 mod source;
 pub mod store;
 pub mod totals;
+mod turn;
 mod types;
 mod upload;
-mod watch;
+pub mod watch;
 mod wording;
 mod zone_warnings;
 mod zones;
@@ -97,11 +99,10 @@ pub use audience::contacts::ContactTest;
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use check::CheckProgress;
-pub use declined::{DeclinedRow, DeclinedRows};
 pub use events::BatchEvents;
 pub use events::BatchReporter;
 pub use figures::BatchFigures;
-pub use left_out::{LeftOut, LeftOutRow};
+pub use left_out::{LeftOutRow, LeftOutRows};
 pub use list_order::ListOrder;
 pub use listing::BatchFilter;
 pub use order::request::CampaignRequest;
@@ -118,7 +119,7 @@ pub use retry::{RetryOption, RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 pub use row_notes::RowNotes;
 pub use zajil_actors_records::batch_parts::{
-    BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState, RenewedRows,
+    BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState,
 };
 pub use zajil_model::batch::machine::{
     BatchSettings, KeptPeople, PlannedBatch, Recipients, Revision,
@@ -155,8 +156,8 @@ struct BatchesInner {
     checks: Semaphore,
     lists: Semaphore,
     parts: part_append::PartLocks,
+    neighbours: NeighbourCache,
     retried_totals: attempts::retried::TotalsCache,
-    column_users: changed_columns::ColumnUsers,
 }
 
 struct BatchHandle {
@@ -234,7 +235,7 @@ impl Batches {
         let tasks = ports.tracker.clone();
         let inner = Arc::new_cyclic(|inner| BatchesInner {
             open: OwnedActors::start(BatchKind::new(ports.clone(), inner.clone()), tasks),
-            column_users: changed_columns::ColumnUsers::new(&ports),
+            neighbours: NeighbourCache::new(&ports),
             ports,
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),

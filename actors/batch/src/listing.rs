@@ -7,7 +7,7 @@ use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::people::search::Search;
 use zajil_storage::TotalsFilter;
 use zajil_storage::{StatusCounts, StoreError};
-use zajil_tasks::{boxed, join_all};
+use zajil_tasks::boxed;
 
 use super::Sender;
 use super::outlook::read_senders;
@@ -18,7 +18,7 @@ use super::{BatchError, BatchRecord, Batches, store};
 const MAX_SEARCHED: usize = 1_000;
 
 /// Maximum number of unfinished batches that are read for an account. If there are more, only the
-/// newest are read. Each batch takes up to two reads of the store. Accounts have few unfinished
+/// newest are read. Accounts have few unfinished
 /// batches, because a batch is cancelled after 37 days.
 const MAX_UNFINISHED: usize = 1_000;
 
@@ -156,19 +156,14 @@ impl Batches {
         &self,
         account: AccountId,
     ) -> Result<Vec<BatchRecord>, StoreError> {
-        let mut records = Vec::new();
         let active = store::active(self.store(), Some(account)).await?;
-        for ids in active[active.len().saturating_sub(MAX_UNFINISHED)..].chunks(CONCURRENT_READS) {
-            let reads = ids.iter().map(|(id, _)| async move {
-                store::BATCHES.row(account, *id).get(self.store()).await
-            });
-            for read in join_all(reads).await {
-                if !matches!(read, Err(StoreError::Corrupt { .. })) {
-                    records.extend(read?);
-                }
-            }
-        }
-        Ok(records)
+        let newest = active[active.len().saturating_sub(MAX_UNFINISHED)..].iter();
+        let keys = Vec::from_iter(newest.map(|(id, _)| store::BATCHES.row(account, *id).key));
+        let values = self.store().values(keys.iter().collect()).await?;
+        let values = values.iter().flatten();
+        Ok(values
+            .filter_map(|value| store::BATCHES.decode(value).ok())
+            .collect())
     }
 
     #[boxed]

@@ -29,7 +29,6 @@ use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
-use super::zones::UnsettledZones;
 use super::zones::zone_rows;
 use super::{BatchError, Batches, DeclinedRow, NewBatch, SHOWN_REFUSALS, ZoneRows};
 use super::{BatchRecord, Progress, RefusedRow};
@@ -168,8 +167,9 @@ impl BatchPreview {
             }
             totals.by_instance.push((instance, counts));
         }
-        let zones = UnsettledZones::new(record, &totals, record.sends_from(now));
-        Ok(prospects.forecast(record, &totals, &zones, now))
+        Ok(prospects
+            .forecast(&self.batches, record, &totals, now)
+            .await)
     }
 
     #[boxed]

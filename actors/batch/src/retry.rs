@@ -21,9 +21,8 @@ use super::copy::{CopiedRow, CopyRows};
 use super::{BLOCK_ROWS, BatchError, Batches, notify, store};
 
 pub(super) mod automatic;
-mod cancel;
+pub mod cancel;
 mod options;
-mod overtaken;
 mod plan;
 
 pub use options::RetryOption;
@@ -116,7 +115,8 @@ impl BatchRetries<'_> {
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);
         for block in plan.rows[first..].chunks(BLOCK_ROWS) {
-            let records = self.batches.shown().messages(block).await?;
+            let mut records = self.batches.shown().messages(block).await?;
+            self.restore_texts(&mut records).await?;
             let rows = records
                 .iter()
                 .flatten()
@@ -127,6 +127,22 @@ impl BatchRetries<'_> {
                 CopyRows { account, id, rows },
             );
             router.execute(id.shard(), request, self.batches).await??;
+        }
+        Ok(())
+    }
+
+    /// A retry shares the cells of its list, so its rows begin with the texts that fit those cells.
+    async fn restore_texts(&self, records: &mut [Option<MessageRecord>]) -> Result<(), BatchError> {
+        let changed = records
+            .iter_mut()
+            .flatten()
+            .filter(|row| row.state.has_changed_text);
+        let (ids, changed): (Vec<_>, Vec<_>) = changed.map(|row| (row.id(), row)).unzip();
+        let accepted = self.batches.0.ports.as_accepted.messages(&ids).await?;
+        for (row, accepted) in changed.into_iter().zip(accepted) {
+            if let Some(accepted) = accepted {
+                (row.chunk, row.index) = (accepted.chunk, accepted.index);
+            }
         }
         Ok(())
     }
@@ -184,6 +200,7 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         unknown_until: plan.takes_unknown().then_some(plan.selection.ended_by),
         once_left_out: plan.once_left_out,
         once_unknown: plan.once_unknown,
+        is_automatic: false,
     })
 }
 

@@ -1,13 +1,22 @@
 //! Watches the counts and the instances of a running batch for a reason to pause it.
+//!
+//! The rules compare the present counts with earlier ones. The store has the present counts anyway,
+//! so a few earlier ones are enough for the next actor to go on after a restart or a takeover.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
 use zajil_actors_records::channel::Channels;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::batch::BatchState;
-use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, Sample};
-use zajil_model::id::InstanceId;
+use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::reports::failure_counts::FailureCounts;
-use zajil_storage::{StatusCounts, Totals};
+use zajil_model::time::{Mono, Timestamp};
+use zajil_storage::{RowWrite, StatusCounts, Table, Totals};
 
 use super::BatchRecord;
 use super::outlook::{Outlooks, with_held_languages};
@@ -16,11 +25,32 @@ use super::outlook::{Outlooks, with_held_languages};
 /// bring the failures of the rows that were sent before it, which come a second or two late.
 const COUNTS_AFTER_PAUSE: u8 = 3;
 
+/// Interval at which changed samples are stored. A crash loses no outcome of that time, but only
+/// their order.
+const STORE_INTERVAL: Duration = Duration::from_secs(10);
+
+pub const SAMPLES: TypedTable<BatchId, (), Samples> = TypedTable::new(
+    Table::Checkpoints,
+    "recent counts of a batch",
+    Kept::Until("the batch has ended"),
+    Personal::No,
+)
+.prefixed("samples");
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Samples {
+    /// The total of the batch's pauses. It tells whether the batch was paused after these samples.
+    paused_for: Duration,
+    whole: OutcomeWatch,
+    /// For the default rule: the other numbers must not hide one whose rows all fail.
+    parts: BTreeMap<InstanceId, OutcomeWatch>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct BatchWatch {
-    outcomes: OutcomeWatch,
-    /// For the default rule: the other numbers must not hide one whose rows all fail.
-    parts: FxHashMap<InstanceId, OutcomeWatch>,
+    samples: Samples,
+    /// What was stored last, and when.
+    stored: Option<(Samples, Mono)>,
     /// What each instance said last.
     instances: FxHashMap<InstanceId, Seen>,
     /// What is left of [`COUNTS_AFTER_PAUSE`].
@@ -35,13 +65,43 @@ struct Seen {
 }
 
 impl BatchWatch {
-    pub(super) fn new(state: BatchState) -> Self {
-        let mut watch = Self::default();
-        if state == BatchState::Draft {
+    pub(super) fn new(record: &BatchRecord, stored: Option<Samples>, now: Timestamp) -> Self {
+        let (mut watch, life) = (Self::default(), record.life());
+        let paused_for = life.paused_total(now);
+        match stored.filter(|stored| stored.paused_for == paused_for) {
+            Some(stored) => watch.samples = stored,
             // Rows may fail between the start and the first count.
-            watch.outcomes.restart(Sample::default());
+            None if paused_for.is_zero() => watch.samples.whole.restart(Sample::default()),
+            None => watch.counts_to_skip = COUNTS_AFTER_PAUSE,
         }
         watch
+    }
+
+    /// Returns the write that stores the samples, if it is due. Call this after a count.
+    pub(super) fn checkpoint(
+        &mut self,
+        record: &BatchRecord,
+        now: Timestamp,
+        mono: Mono,
+    ) -> Option<RowWrite> {
+        if record.life().state != BatchState::Running || self.counts_to_skip > 0 {
+            self.stored = None;
+            return None;
+        }
+        let stored = self.stored.as_ref();
+        if stored.is_some_and(|(_, at)| mono.since(*at) < STORE_INTERVAL) {
+            return None;
+        }
+        let parts = self.samples.parts.iter();
+        let samples = Samples {
+            paused_for: record.life().paused_total(now),
+            whole: self.samples.whole.condensed(),
+            parts: parts.map(|(id, part)| (*id, part.condensed())).collect(),
+        };
+        let is_new = stored.is_none_or(|(stored, _)| *stored != samples);
+        let write = is_new.then(|| SAMPLES.row(record.id, ()).put(&samples));
+        self.stored = Some((samples, mono));
+        write
     }
 
     /// Whether the rules of a batch depend on what its instances say.
@@ -59,16 +119,19 @@ impl BatchWatch {
         let whole = sample(&totals.all, totals.held_back, totals.failures.clone());
         let is_running = record.life().state == BatchState::Running;
         let restriction = self
-            .note(outlooks, totals)
+            .note(record, outlooks, totals)
             .filter(|_| is_running && record.rules.auto_pause.on_restriction);
         if !is_running || self.counts_to_skip > 0 {
             self.counts_to_skip = self.counts_to_skip.saturating_sub(1);
-            self.outcomes.restart(whole);
-            self.parts.clear();
+            self.samples.whole.restart(whole);
+            self.samples.parts.clear();
             return restriction;
         }
         let advice = |failure| channels.advice(record.transport(), failure);
-        let mut cause = self.outcomes.judge(whole, &record.rules.auto_pause, advice);
+        let mut cause = self
+            .samples
+            .whole
+            .judge(whole, &record.rules.auto_pause, advice);
         for (instance, counts) in totals
             .by_instance
             .iter()
@@ -78,14 +141,15 @@ impl BatchWatch {
                 .failures_by_instance
                 .iter()
                 .find(|counted| counted.0 == *instance);
-            let part = sample(
-                counts,
-                0,
-                failures
-                    .map(|counted| counted.1.clone())
-                    .unwrap_or_default(),
-            );
-            let watch = self.parts.entry(*instance).or_default();
+            // The default rule ignores the other failures, which would only fill the stored row.
+            let mut judged = FailureCounts::default();
+            for kind in failures.iter().flat_map(|counted| counted.1.iter()) {
+                if !advice(kind.failure).is_about_person {
+                    judged.add(*kind);
+                }
+            }
+            let part = sample(counts, 0, judged);
+            let watch = self.samples.parts.entry(*instance).or_default();
             cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
         }
         let cause = restriction.or(cause)?;
@@ -94,9 +158,17 @@ impl BatchWatch {
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.
-    fn note(&mut self, outlooks: &Outlooks, totals: &Totals) -> Option<PauseCause> {
+    fn note(
+        &mut self,
+        record: &BatchRecord,
+        outlooks: &Outlooks,
+        totals: &Totals,
+    ) -> Option<PauseCause> {
+        // After such a pause, a restriction that a new actor finds is the one that has caused it.
+        let mut causes = record.pauses().filter_map(|pause| pause.cause);
+        let is_known = causes.any(|cause| cause.shown_rule() == PauseRule::Restriction);
         let mut cause = None;
-        for (instance, outlook) in &outlooks.0 {
+        for (instance, outlook) in outlooks.0.iter().filter(|(_, outlook)| outlook.has_actor) {
             let restriction =
                 with_held_languages(outlook, instance.id, totals).find_map(|one| one.restriction);
             let now = Seen {
@@ -106,8 +178,8 @@ impl BatchWatch {
             };
             let before = self.instances.insert(instance.id, now);
             let added = before.map(|before| now.opt_outs.saturating_sub(before.opt_outs));
-            self.outcomes.add_opt_outs(added.unwrap_or(0));
-            let is_new = |has: fn(Seen) -> bool| has(now) && !before.is_some_and(has);
+            self.samples.whole.add_opt_outs(added.unwrap_or(0));
+            let is_new = |has: fn(Seen) -> bool| has(now) && !before.map_or(is_known, has);
             if is_new(|signs| signs.is_restricted) || is_new(|signs| signs.is_rated_low) {
                 cause = Some(PauseCause::restriction(restriction));
             }
@@ -122,5 +194,18 @@ fn sample(counts: &StatusCounts, held_back: u64, failures: FailureCounts) -> Sam
         sent: delivered + counts[Status::Sent as usize].saturating_sub(held_back),
         delivered,
         failures,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
+    use super::*;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = SAMPLES.row(id(1), ()).key;
+        assert_key(&key, Table::Checkpoints, &[b"samples", ONE], &[]);
     }
 }

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::attempts::Tolerance;
-use zajil_model::batch::cohort::{Cohort, LanguageIndex};
+use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
+use zajil_model::batch::turn::RowVerdict;
 use zajil_model::channel_templates::TemplateVersion;
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::instance::fault::Fault;
 use zajil_model::instance::first_contacts::FirstContactUsage;
@@ -20,7 +21,7 @@ use zajil_model::instance::hold::HeldContent;
 use zajil_model::instance::pace::CapUsage;
 use zajil_model::instance::wait::WaitStatus;
 use zajil_model::message::refusal::{ChannelError, Failure, Reason};
-use zajil_model::message::{MediaFile, Message, Purpose};
+use zajil_model::message::{MediaFile, MessageRef, Purpose};
 use zajil_model::people::zone::Zone;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
@@ -64,9 +65,11 @@ pub struct PartRules {
     /// When all rows expire, even those that are not read because of a pause or the sending hours.
     pub ends_at: Option<Timestamp>,
     pub rate: Option<PartRate>,
-    /// From this time on, rows wait until the batch has checked its audience again.
-    #[serde(default)]
-    pub checked_until: Option<Timestamp>,
+    /// Whether the rows of audiences are [judged](StoredBatches::judge), and all wait for a check.
+    pub is_checked: bool,
+    pub checked_at: Option<Timestamp>,
+    /// Whether the rows of uploaded lists are judged too.
+    pub judges_lists: bool,
     /// The true phase of a batch that is unconfirmed after a restore. Its parts are all `Held`.
     #[serde(default)]
     pub unconfirmed: Option<PartPhase>,
@@ -136,6 +139,8 @@ impl PartContent {
 /// What an instance knows about the future of its part.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PartOutlook {
+    /// Without an actor, the instance knows nothing of restrictions, ratings and opt-outs.
+    pub has_actor: bool,
     /// `None` if the rows wait only for their turn.
     pub wait: Option<WaitStatus>,
     /// The channel's words for the hold of `wait`.
@@ -174,28 +179,11 @@ impl PartOutlook {
     }
 }
 
-/// Rows with the current values of their contacts, which replace waiting rows of a part.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RenewedRows {
-    pub batch: BatchId,
-    /// The [`PartState::revision`] for which the rows were made.
-    pub revision: u64,
-    pub request: RequestId,
-    pub chunks: Vec<RenewedChunk>,
-}
-
-/// Rows of one cohort that fit into a chunk, each with the id of the row that it replaces.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RenewedChunk {
-    pub cohort: Option<Cohort>,
-    pub rows: Vec<(MessageId, Message)>,
-}
-
-impl RenewedRows {
-    pub fn old_ids(&self) -> Vec<MessageId> {
-        let rows = self.chunks.iter().flat_map(|chunk| &chunk.rows);
-        rows.map(|(old, _)| *old).collect()
-    }
+#[derive(Clone, Debug, Default)]
+pub struct JudgedRow {
+    pub verdict: RowVerdict,
+    /// Set if the contact now has other sending hours than the queue of the row.
+    pub moved_to: Option<Zone>,
 }
 
 /// The instances that send rows of batches.
@@ -229,10 +217,6 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem>;
 
-    /// Replaces rows, unless they are settled or may have been sent. Each is discarded in the same
-    /// write that stores its successor. Returns when that is durable. Repeated calls change nothing.
-    async fn renew_rows(&self, instance: InstanceId, rows: RenewedRows) -> Result<(), Problem>;
-
     /// Sends a batch state to an instance, and returns whether the instance has confirmed it. After
     /// the confirmation, the instance submits no message that this state forbids, unless a newer
     /// state allows it. Repeated calls change nothing.
@@ -260,9 +244,12 @@ pub trait StoredBatches: Send + Sync + fmt::Debug {
         instance: InstanceId,
     ) -> Result<Option<PartState>, StoreError>;
 
-    /// Asks a batch to check its audience again, and does not wait. `seen` is the
-    /// [`PartRules::checked_until`] that the instance knows.
-    fn check_again(&self, account: AccountId, batch: BatchId, seen: Timestamp);
+    /// Judges rows of one batch by what is known of their people now. Needs no owner of anything.
+    async fn judge(&self, rows: &[MessageRef]) -> Result<Vec<JudgedRow>, Problem>;
+
+    /// Asks a batch for the check that ends an overdue brake, and does not wait. `seen` is the
+    /// [`PartRules::checked_at`] that the instance knows.
+    fn end_wait(&self, account: AccountId, batch: BatchId, seen: Timestamp);
 
     /// Returns for each row the originals that it must hold before it is sent.
     async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError>;

@@ -48,10 +48,11 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
         if command == BatchCommand::Resume {
             start::tell_of_pause(call, &view.record);
         }
+        if command == BatchCommand::Cancel && record.shares_auto_retry() {
+            call.warn(retry::after_cancel(call, &view.record).await);
+        }
         if command == BatchCommand::Cancel && view.record.life().state == BatchState::Finished {
-            call.set_message("Planned retry cancelled");
-            let open = retry::not_cancelled(call, &view.record).await;
-            call.warn(open);
+            call.set_message("Automatic retry cancelled");
         }
         call.confirmed_by(&barrier);
 

@@ -7,6 +7,7 @@ use zajil_contract::batches::{
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::batch::BatchRules;
+use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_retry::AutoRetry;
 use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
@@ -92,18 +93,22 @@ pub(super) fn warning_of_rule(
     Some(plan.obstacle().unwrap_or_else(problem::auto_retry_costs))
 }
 
-/// Warns of the retries that a cancel of the automatic retry has not stopped. A failed read gives no
-/// warning: it must not fail the request.
-pub(super) async fn not_cancelled(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
-    let mut attempts = api
-        .batches()
-        .attempts()
-        .with_retries(record)
-        .await
-        .unwrap_or_default();
-    attempts.retain(|attempt| !attempt.life().state.is_ended());
-    let ids = attempts.iter().map(|attempt| attempt.id);
-    ids.map(problem::retry_not_cancelled).collect()
+/// Names the other retries that a cancel has stopped, and for a finished batch those that go on. A
+/// failed read gives no warning: it must not fail the request.
+pub(super) async fn after_cancel(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
+    let Ok(all) = api.batches().retries().auto_retries(record).await else {
+        return Vec::new();
+    };
+    let stopped = all.stopped().filter(|retry| retry.id != record.id);
+    let stopped = stopped.map(|retry| problem::auto_retry_stopped(retry.id));
+    let is_finished = record.life().state == BatchState::Finished;
+    let open = all
+        .attempts
+        .iter()
+        .filter(|retry| is_finished && !retry.life().state.is_ended());
+    stopped
+        .chain(open.map(|retry| problem::retry_not_cancelled(retry.id)))
+        .collect()
 }
 
 /// Finds the rows of the batch `source` that a retry would send.

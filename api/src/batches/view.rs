@@ -27,7 +27,7 @@ use crate::messages::login_codes::LoginCodes;
 use crate::state::ApiState;
 use crate::stats::{counts, show_instance_stats};
 
-pub(crate) fn show_batch_summary(record: &BatchRecord, now: Timestamp) -> BatchSummary {
+pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
     let names = record.senders.iter().map(|sender| InstanceName {
         id: sender.instance.get(),
         name: sender.name.clone(),
@@ -115,7 +115,7 @@ fn show_planned_retry(record: &BatchRecord) -> Option<Box<PlannedRetry>> {
 /// the request may have had its effect.
 async fn show_with_next_retry(api: &ApiState, view: &BatchView) -> BatchSummary {
     let has_retries = view.record.retry_of.is_none() && !view.retries.is_empty();
-    let mut summary = show_batch_summary(&view.record, api.now());
+    let mut summary = show_batch_summary(&view.record);
     if has_retries && let Ok(all) = api.batches().retries().auto_retries(&view.record).await {
         summary.planned_retry = all.holder().and_then(show_planned_retry);
         summary.running_retry_id = all.open().map(|retry| retry.id.get()).max();

@@ -143,7 +143,7 @@ impl PauseCause {
 }
 
 /// The counts of a batch at one time.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sample {
     /// Rows that are `sent`, `delivered` or `read`, without those that the channel holds back.
     pub sent: u64,
@@ -216,9 +216,9 @@ fn is_share(count: u64, of: u64, percent: f64) -> bool {
     count > 0 && count as f64 * 100.0 >= of as f64 * percent
 }
 
-/// The samples since a batch was started or resumed, or since it moved to this node. So what
-/// caused one pause does not cause the next.
-#[derive(Clone, Debug, Default)]
+/// The samples since a batch was started or resumed. So what caused one pause does not cause the
+/// next.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutcomeWatch {
     /// Newest last.
     samples: VecDeque<Sample>,
@@ -236,6 +236,32 @@ impl OutcomeWatch {
             samples: VecDeque::from([sample]),
             ..Self::default()
         };
+    }
+
+    /// Returns a copy that is small enough to be stored. It has at most 24 samples, whose distance
+    /// grows with their age, and none from before the longer window.
+    #[must_use]
+    pub fn condensed(&self) -> Self {
+        let (mut samples, mut next) = (VecDeque::<Sample>::new(), 0);
+        for (age, sample) in self.samples.iter().rev().enumerate() {
+            let sent = samples
+                .back()
+                .map_or(0, |last| last.sent.saturating_sub(sample.sent));
+            let is_oldest = age + 1 == self.samples.len() || sent >= THRESHOLD_OUTCOMES;
+            if age == next || is_oldest {
+                samples.push_front(sample.clone());
+                next += 1 + age / 4;
+            }
+            if is_oldest {
+                break;
+            }
+        }
+        let trials = self.trials.clone();
+        Self {
+            samples,
+            trials,
+            ..*self
+        }
     }
 
     /// Counts people who opted out through an instance of the batch.

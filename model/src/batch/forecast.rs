@@ -1,12 +1,14 @@
 //! Forecasts the end of a batch from its hours, its pace, daily caps and the daily limit together.
 //!
 //! Separate estimates would miss that a closed day gives no allowance. So the rows are followed as a
-//! steady flow, from one change to the next. Nothing else is assumed to be sent.
+//! steady flow, from one change to the next. The rows of other batches flow beside them, and take
+//! their share of each instance and of the daily limit. Single messages are not foreseen.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::hours::{LocalHours, Span};
+use crate::id::InstanceId;
 use crate::instance::first_contacts::{COUNTED_FOR, FirstContactUsage};
 use crate::instance::pace::CapUsage;
 use crate::opt_outs::marketing_cap::USE_WITHIN;
@@ -37,11 +39,21 @@ const MAX_RATE: f64 = 1e9;
 /// Unsettled rows of one instance in a batch, and the limits of that instance.
 #[derive(Clone, Debug)]
 pub struct RemainingPart {
+    pub instance: InstanceId,
+    /// Whether the part belongs to the batch whose end is wanted.
+    pub is_own: bool,
+    pub sends_from: Timestamp,
+    pub expires_at: Option<Timestamp>,
     /// Rows by their sending hours. Those that are open share the rate evenly.
     pub zones: Vec<(Option<LocalHours>, u64)>,
-    /// Messages per second.
+    /// Messages per second of the instance, for all its parts together.
     pub rate: f64,
+    /// Messages per second that the batch allows this part.
+    pub part_rate: Option<f64>,
+    /// The daily cap of the instance, for all its parts together.
     pub cap: Option<CapUsage>,
+    /// Whether the daily limit counts the rows.
+    pub is_limited: bool,
     /// Percent of the daily limit that the part leaves to single messages.
     pub kept_percent: u8,
     /// The present time, if the instance waits for something whose end is not known.
@@ -77,20 +89,28 @@ impl Forecast {
     }
 }
 
-/// Follows parts that share the daily limit `people`. Nothing is known if one has no rate.
+/// Follows parts that share instances or the daily limit `people`, until the own ones are done.
+/// Nothing is known if a part has no rate.
 pub fn forecast(
     parts: &[RemainingPart],
     people: Option<FirstContactUsage>,
-    from: Timestamp,
-    mut expiry: Option<Timestamp>,
+    mut now: Timestamp,
 ) -> Forecast {
-    let flows = parts.iter().map(|part| Flow::new(part, people, from));
-    let Some(mut flows) = flows.collect::<Option<Vec<_>>>() else {
+    let flows = parts.iter().map(|part| Flow::new(part, people, now));
+    let mut own = parts.iter().filter(|part| part.is_own).peekable();
+    let (Some(mut flows), Some(first)) = (flows.collect::<Option<Vec<_>>>(), own.peek()) else {
         return Forecast::default();
     };
-    let rows_of = |flows: &[Flow<'_>]| flows.iter().map(Flow::rows).sum::<f64>();
+    flows.sort_by(|a, b| {
+        let by_instance = a.part.instance.cmp(&b.part.instance);
+        by_instance.then(a.max_rate.total_cmp(&b.max_rate))
+    });
+    let rows_of = |flows: &[Flow<'_>]| {
+        let own = flows.iter().filter(|flow| flow.part.is_own);
+        own.map(Flow::rows).sum::<f64>()
+    };
     let (all, mut places) = (rows_of(&flows), people.map(UsedPlaces::new));
-    let (mut now, mut expiring) = (from, 0);
+    let (from, mut expiry, mut expiring) = (first.sends_from, first.expires_at, 0);
     loop {
         let (rows, passed) = (rows_of(&flows), now.since(from));
         if expiry.take_if(|at| *at <= now).is_some() {
@@ -111,7 +131,7 @@ pub fn forecast(
             expiry.unwrap_or(now + DAY),
         );
     }
-    let is_known = parts.iter().all(|part| part.stopped_at.is_none());
+    let is_known = own.all(|part| part.stopped_at.is_none());
     Forecast {
         ends_at: is_known.then_some(now),
         expiring,
@@ -129,38 +149,69 @@ fn step(
     let used = places.as_ref().map_or(0.0, |places| places.used);
     let changes = flows.iter_mut().map(|flow| flow.advance(now));
     let mut until = changes.chain(freed).fold(latest, Ord::min);
-    let is_sending = |flow: &&mut Flow<'_>| flow.next_rows().min(flow.limit - used) >= CRUMB;
-    let sending: Vec<_> = flows.iter_mut().filter(is_sending).collect();
-    if sending.is_empty() {
+    for parts in flows.chunk_by_mut(|a, b| a.part.instance == b.part.instance) {
+        share_rate(parts, used);
+    }
+    let sending = || flows.iter().filter(|flow| flow.rate > 0.0);
+    if sending().next().is_none() {
         return until;
     }
-    if places.is_some() {
+    let limited = sending().filter(|flow| flow.limit.is_finite());
+    let taking = limited.fold(0.0, |sum, flow| sum + flow.rate);
+    if taking > 0.0 {
         until = until.min(now + GRAIN);
     }
-    let rate: f64 = sending.iter().map(|flow| flow.rate).sum();
-    let seconds = sending
-        .iter()
-        .flat_map(|flow| [flow.next_rows() / flow.rate, (flow.limit - used) / rate])
+    let seconds = sending()
+        .flat_map(|flow| {
+            let until_cap = flow.left_today() / flow.instance_rate;
+            [
+                flow.next_rows() / flow.rate,
+                until_cap,
+                (flow.limit - used) / taking,
+            ]
+        })
         .fold(until.since(now).as_secs_f64(), f64::min);
-    for flow in sending {
-        flow.send(seconds * flow.rate);
+    for flow in flows {
+        flow.send(seconds);
     }
     if let Some(places) = places {
-        places.take(seconds * rate, now + USE_WITHIN + COUNTED_FOR);
+        places.take(seconds * taking, now + USE_WITHIN + COUNTED_FOR);
     }
     now + Duration::from_micros((seconds * 1e6).round() as u64)
 }
 
+/// Divides the rate of an instance evenly among its parts that can send, because they take turns.
+/// The slowest part comes first, so that the others get what it leaves.
+fn share_rate(parts: &mut [Flow<'_>], used: f64) {
+    let mut sending = parts.iter().filter(|flow| flow.can_send(used)).count() as f64;
+    let mut taken = 0.0;
+    for flow in &mut *parts {
+        flow.rate = 0.0;
+        if flow.can_send(used) {
+            let left = flow.part.rate.min(MAX_RATE) - taken;
+            flow.rate = flow.max_rate.min(left / sending);
+            (taken, sending) = (taken + flow.rate, sending - 1.0);
+        }
+    }
+    for flow in parts {
+        flow.instance_rate = taken;
+    }
+}
+
 /// A part at one moment of the forecast.
 struct Flow<'a> {
+    part: &'a RemainingPart,
     zones: Vec<(Option<&'a LocalHours>, Span, f64)>,
+    max_rate: f64,
+    /// What the part sends a second in this step, and what all parts of its instance send.
     rate: f64,
+    instance_rate: f64,
     /// Number of used places at which the part waits.
     limit: f64,
     cap: f64,
     sent_today: f64,
     day_ends: Timestamp,
-    stopped_until: Option<Timestamp>,
+    waits_until: Option<Timestamp>,
 }
 
 impl<'a> Flow<'a> {
@@ -177,28 +228,39 @@ impl<'a> Flow<'a> {
             .zones
             .iter()
             .map(|(hours, rows)| (hours.as_ref(), span, *rows as f64));
+        let people = people.filter(|_| part.is_limited);
         let limit = people.map(|usage| usage.limit_beside(part.kept_percent));
+        let stopped_until = part.stopped_at.map(|at| at + ASSUMED_STOP);
         (part.rate > 0.0).then(|| Self {
+            part,
             zones: zones.collect(),
-            rate: part.rate.min(MAX_RATE),
+            max_rate: part.part_rate.unwrap_or(MAX_RATE),
+            rate: 0.0,
+            instance_rate: 0.0,
             limit: limit.map_or(f64::INFINITY, f64::from),
             cap: part.cap.map_or(f64::INFINITY, |usage| usage.cap as f64),
             sent_today: part.cap.map_or(0.0, |usage| usage.used as f64),
             day_ends: part.cap.map_or(from, |usage| usage.ends),
-            stopped_until: part.stopped_at.map(|at| at + ASSUMED_STOP),
+            waits_until: stopped_until.max(Some(part.sends_from)),
         })
     }
 
-    /// Returns the next time at which a zone opens or closes, or a day or a stop ends.
+    /// Returns the next time at which a zone opens or closes, a day or a wait ends, or rows expire.
     fn advance(&mut self, now: Timestamp) -> Timestamp {
         while self.day_ends <= now {
             (self.sent_today, self.day_ends) = (0.0, self.day_ends + DAY);
         }
-        self.zones.retain(|(.., rows)| *rows >= CRUMB);
-        self.stopped_until.take_if(|until| *until <= now);
-        let mut next = self
-            .day_ends
-            .min(self.stopped_until.unwrap_or(self.day_ends));
+        // The own rows flow on after their expiry, to find out how long they would need.
+        let expiry = self.part.expires_at.filter(|_| !self.part.is_own);
+        let has_expired = expiry.is_some_and(|at| at <= now);
+        self.zones
+            .retain(|(.., rows)| *rows >= CRUMB && !has_expired);
+        self.waits_until.take_if(|until| *until <= now);
+        let ends = expiry
+            .filter(|_| !has_expired)
+            .into_iter()
+            .chain(self.waits_until);
+        let mut next = ends.fold(self.day_ends, Ord::min);
         for (hours, span, _) in &mut self.zones {
             let Some(hours) = hours else { continue };
             if span.until <= now {
@@ -224,21 +286,26 @@ impl<'a> Flow<'a> {
             .map(|(.., rows)| *rows)
     }
 
-    /// Returns how many rows leave until a zone is done, or the cap is reached.
+    /// Returns how many rows leave until a zone is done.
     fn next_rows(&self) -> f64 {
-        if self.stopped_until.is_some() {
-            return 0.0;
-        }
-        let fewest = self.open().reduce(f64::min).unwrap_or(0.0);
-        (fewest * self.open().count() as f64).min(self.cap - self.sent_today)
+        self.open().reduce(f64::min).unwrap_or(0.0) * self.open().count() as f64
     }
 
-    fn send(&mut self, sent: f64) {
-        let each = sent / self.open().count() as f64;
+    fn left_today(&self) -> f64 {
+        self.cap - self.sent_today
+    }
+
+    fn can_send(&self, used: f64) -> bool {
+        let room = self.left_today().min(self.limit - used);
+        self.waits_until.is_none() && self.next_rows().min(room) >= CRUMB
+    }
+
+    fn send(&mut self, seconds: f64) {
+        let each = seconds * self.rate / self.open().count() as f64;
         for (.., rows) in self.zones.iter_mut().filter(|(_, span, _)| span.is_open) {
             *rows -= each;
         }
-        self.sent_today += sent;
+        self.sent_today += seconds * self.instance_rate;
     }
 }
 

@@ -13,6 +13,7 @@ use zajil_storage::{StoreError, WriteResult};
 
 use super::{BatchActor, BatchActorState, BatchMsg};
 use crate::job::BatchJob;
+use crate::watch::SAMPLES;
 use crate::{BatchError, notify, store};
 
 /// Maximum number of attempts to update the stored batch while other nodes change it.
@@ -110,6 +111,16 @@ impl BatchActor {
         match written {
             Ok(WriteResult::Applied) => {
                 state.stored = bytes;
+                let (before, after) = (self.shared.record(), &effects.record);
+                if after.life().state.is_ended()
+                    && before.life().ended_at.is_none()
+                    && before.life().started_at.is_some()
+                {
+                    self.write_samples(SAMPLES.row(after.id, ()).delete());
+                }
+                if let Some(batches) = self.batches.upgrade() {
+                    batches.neighbours.lists.forget(&after.account);
+                }
                 *self.shared.record.write() = Arc::new(effects.record);
                 self.follow_check(myself, &mut state.check);
                 self.follow_order(&mut state.order);

@@ -10,15 +10,14 @@ use zajil_storage::TotalsFilter;
 use zajil_tasks::{boxed, join_all};
 
 use super::{Prospects, expires_in_own_pause};
-use crate::zones::UnsettledZones;
-use crate::{BatchError, BatchPorts, BatchRecord, BatchShared};
+use crate::{BatchError, BatchRecord, BatchShared, Batches};
 
 /// Age at which the forecast of a running batch is renewed: the usual interval of scrapes. Each
 /// renewal counts the rows, and sends a request to every instance of the batch.
 const MAX_AGE_RUNNING: Duration = Duration::from_secs(15);
 
 /// The same for a scheduled batch. There can be thousands, and they wait for days.
-const MAX_AGE_SCHEDULED: Duration = Duration::from_secs(60);
+pub(super) const MAX_AGE_SCHEDULED: Duration = Duration::from_secs(60);
 
 /// Number of forecasts that are made at the same time. It bounds the load after a restart, when all
 /// are missing.
@@ -50,19 +49,22 @@ impl BatchShared {
 
 /// Renews the forecasts of these batches. After an error, a batch keeps its last one.
 #[boxed]
-pub(crate) async fn renew(ports: &BatchPorts, batches: &[Arc<BatchShared>]) {
-    for some in batches.chunks(CONCURRENT_FORECASTS) {
+pub(crate) async fn renew(batches: &Batches, due: &[Arc<BatchShared>]) {
+    for some in due.chunks(CONCURRENT_FORECASTS) {
         let open = some
             .iter()
             .filter(|shared| !shared.closed.load(Ordering::Acquire));
-        join_all(Vec::from_iter(open.map(|shared| renew_one(ports, shared)))).await;
+        join_all(Vec::from_iter(
+            open.map(|shared| renew_one(batches, shared)),
+        ))
+        .await;
     }
 }
 
-async fn renew_one(ports: &BatchPorts, shared: &BatchShared) {
-    let record = shared.record();
+async fn renew_one(batches: &Batches, shared: &BatchShared) {
+    let (ports, record) = (&batches.0.ports, shared.record());
     shared.forecast.lock().at = Some(ports.clock.mono());
-    match make(ports, &record).await {
+    match make(batches, &record).await {
         // A command has changed the batch meanwhile, and its response has brought a newer forecast.
         Ok(_) if !Arc::ptr_eq(&record, &shared.record()) => {}
         Ok(forecast) => shared.keep_forecast(forecast, ports.clock.mono()),
@@ -70,13 +72,13 @@ async fn renew_one(ports: &BatchPorts, shared: &BatchShared) {
     }
 }
 
-async fn make(ports: &BatchPorts, record: &BatchRecord) -> Result<Forecast, BatchError> {
+async fn make(batches: &Batches, record: &BatchRecord) -> Result<Forecast, BatchError> {
+    let ports = &batches.0.ports;
     // In this order, no row counts both as unsettled and as used of a limit.
     let prospects = Prospects::ask(ports, record).await?;
     let totals = ports.queries.totals(TotalsFilter::of_batch(record)).await?;
     let now = ports.clock.now();
-    let zones = UnsettledZones::new(record, &totals, record.sends_from(now));
-    Ok(prospects.forecast(record, &totals, &zones, now))
+    Ok(prospects.forecast(batches, record, &totals, now).await)
 }
 
 /// `None` if the batch has no forecast, or is unconfirmed after a restore.

@@ -1,9 +1,14 @@
 //! Shows and cancels the automatic retry of a campaign, whichever of its attempts plans it.
 //!
-//! Each attempt stores only its own plan. So a cancel goes to every attempt that may still retry.
+//! Each attempt stores only its own plan. So a cancel goes to every attempt that may still retry,
+//! and to every automatic retry that has not ended. That takes several writes, so the cancel is
+//! stored first, and the search for batches with work finishes one that was interrupted.
 
 use zajil_actors_runtime::Barrier;
-use zajil_model::batch::BatchCommand;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::id::{AccountId, BatchId};
+use zajil_storage::Table;
 use zajil_tasks::boxed;
 
 use super::BatchRetries;
@@ -13,58 +18,144 @@ use crate::{BatchError, BatchRecord, BatchUpdate};
 /// the last round only finds that nothing is left.
 const MAX_ROUNDS: usize = 5;
 
-impl BatchRetries<'_> {
+pub const CANCELS: TypedTable<(), BatchId, AccountId> = TypedTable::plain(
+    Table::Meta,
+    "unfinished cancel of automatic retries",
+    Kept::Until("the retries are cancelled"),
+    Personal::No,
+)
+.prefixed("retry cancels");
+
+/// The attempts of a campaign, as far as its automatic retry concerns them.
+#[derive(Debug)]
+pub struct AutoRetries {
+    /// The first batch and its retries, oldest first.
+    pub attempts: Vec<BatchRecord>,
+    /// The retries that Zajil has made by itself.
+    pub automatic: Vec<BatchRecord>,
+}
+
+impl AutoRetries {
     /// Returns the attempt whose `auto_retry` stands for its campaign: the one with the next plan,
     /// or else the newest one that says why there is none, or that has yet to make its plan.
-    #[boxed]
-    pub async fn holder_of_auto_retry(
-        &self,
-        record: &BatchRecord,
-    ) -> Result<Option<BatchRecord>, BatchError> {
-        let attempts = self.batches.attempts().with_retries(record).await?;
+    pub fn holder(&self) -> Option<&BatchRecord> {
+        let mut attempts = self.attempts.iter();
         let next = attempts
-            .iter()
+            .clone()
             .filter(|attempt| attempt.retry_planned_at().is_some())
             .min_by_key(|attempt| attempt.retry_planned_at());
-        let newest = attempts
-            .iter()
-            .rfind(|attempt| attempt.auto_retry().is_some() || attempt.may_retry_by_itself());
-        Ok(next.or(newest).cloned())
+        next.or(attempts
+            .rfind(|attempt| attempt.auto_retry().is_some() || attempt.may_retry_by_itself()))
     }
 
-    /// Cancels a batch, and all automatic retries of its campaign that are not created yet.
+    /// Returns the automatic retries that have not ended.
+    pub fn open(&self) -> impl Iterator<Item = &BatchRecord> {
+        let all = self.automatic.iter();
+        all.filter(|retry| !retry.life().state.is_ended())
+    }
+
+    /// Returns the automatic retries that were cancelled before their end.
+    pub fn stopped(&self) -> impl Iterator<Item = &BatchRecord> {
+        let all = self.automatic.iter();
+        all.filter(|retry| retry.life().state == BatchState::Cancelled)
+    }
+}
+
+impl BatchRetries<'_> {
+    #[boxed]
+    pub async fn auto_retries(&self, record: &BatchRecord) -> Result<AutoRetries, BatchError> {
+        let (attempts, mut ids) = (
+            self.batches.attempts().with_retries(record).await?,
+            Vec::new(),
+        );
+        // Until a new retry copies its rows, only its own source lists it.
+        for source in attempts
+            .iter()
+            .filter(|source| source.life().state.is_ended())
+        {
+            for retry in self.batches.attempts().relatives(source).await?.attempts {
+                ids.extend(
+                    retry
+                        .selection
+                        .filter(|rows| rows.is_automatic)
+                        .map(|_| retry.batch),
+                );
+            }
+        }
+        let automatic = self.batches.records(record.account, ids).await?;
+        Ok(AutoRetries {
+            attempts,
+            automatic,
+        })
+    }
+
+    /// Cancels a batch, and all automatic retries of its campaign that are planned or have begun.
     #[boxed]
     pub(crate) async fn cancel_with_auto_retry(
         &self,
         record: &BatchRecord,
     ) -> Result<BatchUpdate, BatchError> {
-        let own = self
-            .batches
-            .command_with_limit(record, BatchCommand::Cancel, None);
-        let own = own.await;
-        let is_cancelled = self.end_auto_retry(record).await?;
-        if is_cancelled && matches!(own, Err(BatchError::WrongState(_))) {
-            return Ok(BatchUpdate {
+        let (row, store) = (CANCELS.row((), record.id), self.batches.store());
+        // The cancel must be tried even if it cannot be stored.
+        row.set(store, &record.account).await.ok();
+        let own = self.cancel_one(record).await;
+        let others = self.end_auto_retry(record).await?;
+        // If the row stays, the next search finds that nothing is left to do.
+        store.write(vec![row.delete()]).await.ok();
+        let mut update = match own {
+            Err(BatchError::WrongState(_)) if others.is_some() => BatchUpdate {
                 view: self.batches.get(record.account, record.id).await?,
                 barrier: Barrier::confirmed(),
-            });
-        }
-        own
+            },
+            own => own?,
+        };
+        let missing = &mut update.barrier.missing;
+        missing.extend(others.into_iter().flatten());
+        missing.sort_unstable();
+        missing.dedup();
+        Ok(update)
     }
 
-    /// Returns whether this request or an earlier one has cancelled anything.
+    /// Repeats the interrupted cancels of the batches that this node owns.
     #[boxed]
-    async fn end_auto_retry(&self, record: &BatchRecord) -> Result<bool, BatchError> {
+    pub(crate) async fn finish_cancels(&self) {
+        let cancels = CANCELS.scan(()).entries(self.batches.store()).await;
+        for (id, account) in cancels.unwrap_or_default() {
+            if self.batches.0.ports.owned_epoch(id.shard()).is_ok()
+                && let Ok(record) = self.batches.record(account, id).await
+                && let Err(error) = self.cancel_with_auto_retry(&record).await
+                && !matches!(error, BatchError::WrongState(_))
+            {
+                tracing::warn!(batch = %id, %error, "cannot cancel the retries of a campaign; retrying");
+            }
+        }
+    }
+
+    /// Returns the instances that have not confirmed, or `None` if neither this request nor an
+    /// earlier one has cancelled anything.
+    #[boxed]
+    async fn end_auto_retry(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<Option<Vec<String>>, BatchError> {
         let mut refusal = BatchError::Outdated;
         for _ in 0..MAX_ROUNDS {
             let current = self.batches.record(record.account, record.id).await?;
-            let mut attempts = self.batches.attempts().with_retries(&current).await?;
-            if !attempts.iter().any(BatchRecord::may_retry_by_itself) {
-                return Ok(attempts.iter().any(BatchRecord::has_cancelled_retry));
+            let all = self.auto_retries(&current).await?;
+            let mut results = Vec::new();
+            for retry in all.open() {
+                results.push(self.cancel_one(retry).await.map(drop));
             }
-            attempts.retain(BatchRecord::may_retry_by_itself);
-            for attempt in &attempts {
-                match self.end_own_retry(attempt).await {
+            for attempt in &all.attempts {
+                if attempt.may_retry_by_itself() && all.open().all(|open| open.id != attempt.id) {
+                    results.push(self.end_own_retry(attempt).await);
+                }
+            }
+            if results.is_empty() {
+                return self.confirm_cancels(&all).await;
+            }
+            for result in results {
+                match result {
                     // The attempt may have changed since it was read.
                     Err(
                         error @ (BatchError::Outdated
@@ -78,18 +169,47 @@ impl BatchRetries<'_> {
         Err(refusal)
     }
 
-    /// An attempt that has not ended goes on sending.
+    /// A repeated cancel waits for the instances, whichever request has cancelled the retry.
+    async fn confirm_cancels(&self, all: &AutoRetries) -> Result<Option<Vec<String>>, BatchError> {
+        let has_cancelled = all.attempts.iter().any(BatchRecord::has_cancelled_retry);
+        let mut missing = has_cancelled.then(Vec::new);
+        for retry in all.stopped() {
+            let barrier = self.cancel_one(retry).await?.barrier;
+            missing.get_or_insert_default().extend(barrier.missing);
+        }
+        Ok(missing)
+    }
+
+    async fn cancel_one(&self, record: &BatchRecord) -> Result<BatchUpdate, BatchError> {
+        let cancel = self
+            .batches
+            .command_with_limit(record, BatchCommand::Cancel, None);
+        cancel.await
+    }
+
+    /// A retry that a user has made goes on sending.
     #[boxed]
     async fn end_own_retry(&self, attempt: &BatchRecord) -> Result<(), BatchError> {
         if attempt.life().state.is_ended() {
-            self.batches
-                .command_with_limit(attempt, BatchCommand::Cancel, None)
-                .await?;
+            self.cancel_one(attempt).await?;
         } else {
             let mut settings = attempt.settings();
             settings.rules.retry_declined = false;
             self.batches.change(attempt, settings).await?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
+    use super::*;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = CANCELS.row((), id(1)).key;
+        assert_key(&key, Table::Meta, &[b"retry cancels"], &[ONE]);
     }
 }

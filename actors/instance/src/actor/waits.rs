@@ -64,6 +64,10 @@ impl InstanceState {
         };
         let facts = MessageFacts {
             position: self.position_of(record, &message),
+            brake: self
+                .inbox
+                .brake(record.chunk.queue)
+                .and_then(|brake| brake.cause(self.me.now())),
             has_batch_rate: self.part_rates.applies_to(record.chunk.queue),
             paced_at: paced_at.map(|at| self.me.wall(at)),
             ..self.message_facts(&message, window, in_window == BlockedBy::InFlight)
@@ -108,6 +112,13 @@ impl InstanceState {
             original: place(Count::Original, has_copies),
             daily_limit: place(Count::DailyLimit, is_limited),
             full_limit: self.limit_hold(true, now),
+            contact: place(
+                Count::Contact,
+                self.places[Count::Contact].is_asked_by(content.batch),
+            ),
+            brake: content
+                .batch
+                .and_then(|batch| self.inbox.brake_cause(batch, now)),
             marketing_cap: place(Count::MarketingCap, is_marketing),
             ..MessageFacts::default()
         };
@@ -117,6 +128,7 @@ impl InstanceState {
         }
         let restriction = hold.filter(|hold| hold.until > now + BRIEF_HOLD);
         PartOutlook {
+            has_actor: true,
             error: hold.and_then(|hold| self.notes.error(hold.failure.code).cloned()),
             wait: explain(&number, &rows).filter(|wait| !wait.is_routine()),
             rate: self.outbox.rate(),
@@ -182,6 +194,7 @@ impl InstanceState {
         ) {
             (Gate::Closed(until), _) => Position::OutsideHours(until),
             (Gate::Unchecked, _) => Position::AwaitsCheck,
+            (Gate::Braked, _) => Position::Queued,
             (Gate::Held | Gate::Cancelled, _) | (_, BlockedBy::Paused) => Position::BatchPaused,
             (_, BlockedBy::Order) => Position::BehindEarlier,
             (_, BlockedBy::NotBefore) => match not_before {

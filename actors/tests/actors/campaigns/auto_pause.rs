@@ -1,7 +1,9 @@
 //! A batch pauses by itself before it has used up its list.
 
+use zajil_actors::batch::watch::SAMPLES;
 use zajil_model::batch::auto_pause::{AutoPause, PauseRule};
 use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::id::BatchId;
 use zajil_model::instance::hold::HoldScope;
 use zajil_model::message::refusal::{Reason, Refusal};
 
@@ -9,6 +11,35 @@ use super::{like_meta, seconds};
 use crate::support::batches::new_batch;
 use crate::support::people::{nth_person, report, written};
 use crate::support::whatsapp::PERSON_LIMITED;
+use crate::support::{World, per_second};
+
+impl World {
+    async fn pause_rule(&self, id: BatchId) -> Option<PauseRule> {
+        let cause = self.batch(id).await.record.pause_cause();
+        cause.map(|cause| cause.rule)
+    }
+
+    /// Lets each of the next messages fail as soon as it is sent, unless the batch pauses.
+    async fn fail_next(&self, id: BatchId, count: usize) {
+        let first = self.whatsapp.frames().len();
+        for position in first..first + count {
+            while self.whatsapp.frames().len() <= position {
+                if self.pause_rule(id).await.is_some() {
+                    return;
+                }
+                tokio::time::sleep(super::STEP * 3).await;
+            }
+            self.fail(position, Reason::InvalidContent, 53).await;
+        }
+    }
+
+    /// Returns the number of failed rows at which the batch pauses.
+    async fn fail_until_pause(&self, id: BatchId) -> u64 {
+        self.fail_next(id, 100).await;
+        assert_eq!(self.pause_rule(id).await, Some(PauseRule::SameFailure));
+        self.batch(id).await.failures[0].count
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn late_failures_pause_a_batch_until_it_is_resumed() {
@@ -134,7 +165,7 @@ async fn opt_outs_pause_a_batch_from_the_tenth_on() {
 
 #[tokio::test(start_paused = true)]
 async fn restriction_pauses_a_batch_once() {
-    let world = like_meta().await;
+    let mut world = like_meta().await;
     let mut new = world.offer_batch();
     new.rules.auto_pause.on_restriction = true;
     let id = world.start_batch(new, 1_000).await;
@@ -159,6 +190,9 @@ async fn restriction_pauses_a_batch_once() {
         world.batch(id).await.record.life().state,
         BatchState::Running
     );
+    world.crash_and_restart().await;
+    seconds(15).await;
+    assert_eq!(world.pause_rule(id).await, None);
 }
 
 #[tokio::test(start_paused = true)]
@@ -204,4 +238,67 @@ async fn quick_resume_is_not_undone_by_earlier_rows() {
         world.batch(id).await.record.life().state,
         BatchState::Finished
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_before_a_restart_count_towards_the_pause() {
+    for healthy_seconds in [0, 250] {
+        let mut world = World::new(per_second(1.0)).await;
+        let id = world
+            .start_batch(new_batch(std::slice::from_ref(&world.instance)), 400)
+            .await;
+        seconds(healthy_seconds).await;
+        world.fail_next(id, 35).await;
+
+        world.crash_and_restart().await;
+
+        let failed = world.fail_until_pause(id).await;
+        assert!(
+            (45..=60).contains(&failed),
+            "{failed} after {healthy_seconds} s"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_before_a_resume_count_no_more_after_a_restart() {
+    // The restart comes before, and after, the new samples are stored.
+    for wait in [0, 15] {
+        let mut world = World::new(per_second(1.0)).await;
+        let id = world
+            .start_batch(new_batch(std::slice::from_ref(&world.instance)), 400)
+            .await;
+        let before = world.fail_until_pause(id).await;
+        seconds(5).await;
+        world.command(id, BatchCommand::Resume).await;
+        world.fail_next(id, wait).await;
+
+        world.crash_and_restart().await;
+
+        let failed = world.fail_until_pause(id).await - before;
+        assert!((45..=60).contains(&failed), "{failed} after {wait} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn opt_outs_before_a_restart_count_until_the_batch_ends() {
+    let mut world = World::new(per_second(1.0)).await;
+    let mut new = new_batch(std::slice::from_ref(&world.instance));
+    new.rules.auto_pause.opt_out_percent = Some(1.0);
+    let id = world.start_batch(new, 200).await;
+    let mut rules = Vec::new();
+
+    for people in [0..6, 6..10] {
+        world.crash_and_restart().await;
+        seconds(15).await;
+        let stops = people.map(|n| written(&nth_person(n), "STOP", world.clock.now()));
+        report(&world.engine, &world.instance, stops).await.unwrap();
+        seconds(15).await;
+        rules.push(world.pause_rule(id).await);
+    }
+
+    assert_eq!(rules, [None, Some(PauseRule::OptOuts)]);
+    world.command(id, BatchCommand::Cancel).await;
+    seconds(2).await;
+    assert_eq!(SAMPLES.row(id, ()).get(&*world.store).await.unwrap(), None);
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use zajil_actors::batch::retry::cancel::CANCELS;
 use zajil_actors::batch::{NewBatch, store};
 use zajil_actors::engine::dispatch::RunBatchCommand;
 use zajil_model::batch::machine::NewRetry;
@@ -14,9 +15,10 @@ use zajil_model::problem::code;
 use zajil_storage::transfer::restore_marks;
 
 use super::{like_meta, seconds};
+use crate::support::faulty_store::store_with_faults;
 use crate::support::people::{nth_person, report, written};
 use crate::support::whatsapp::DECLINED;
-use crate::support::{World, fast_forward};
+use crate::support::{World, fast_forward, per_second};
 
 const HOUR: u64 = 3_600;
 const DAY: u64 = 24 * HOUR;
@@ -42,12 +44,8 @@ impl World {
 
     async fn retry_obstacle(&self, id: BatchId) -> Option<String> {
         let (batches, record) = (self.engine.batches(), self.batch(id).await.record);
-        let holder = batches
-            .retries()
-            .holder_of_auto_retry(&record)
-            .await
-            .unwrap()?;
-        let obstacle = holder.auto_retry()?.obstacle()?;
+        let all = batches.retries().auto_retries(&record).await.unwrap();
+        let obstacle = all.holder()?.auto_retry()?.obstacle()?;
         Some(obstacle.code().to_owned())
     }
 
@@ -209,12 +207,8 @@ async fn first_batch_shows_and_cancels_the_second_retry() {
     fast_forward(DAY + 60).await;
     world.decline(4).await;
     let (batches, first) = (world.engine.batches(), world.batch(id).await);
-    let holder = batches
-        .retries()
-        .holder_of_auto_retry(&first.record)
-        .await
-        .unwrap();
-    let holder = holder.unwrap();
+    let all = batches.retries().auto_retries(&first.record).await.unwrap();
+    let holder = all.holder().unwrap();
     assert_eq!(first.retries, [holder.id]);
     assert!(holder.retry_planned_at().is_some());
 
@@ -240,6 +234,87 @@ async fn cancel_of_an_automatic_retry_ends_the_other_plans() {
     fast_forward(HOUR).await;
 
     assert_eq!(world.people_after(4), [0]);
+}
+
+impl World {
+    /// Declines these messages, and returns the retry of their batch while it waits for its number.
+    async fn running_retry(&mut self, id: BatchId, declined: &[usize]) -> BatchId {
+        for position in declined {
+            self.decline(*position).await;
+        }
+        self.change(|instance| instance.paused = true).await;
+        fast_forward(DAY + 2 * HOUR).await;
+        let retry = self.batch(id).await.retries[0];
+        assert_eq!(
+            self.batch(retry).await.record.life().state,
+            BatchState::Running
+        );
+        retry
+    }
+
+    async fn resume_number(&mut self) {
+        self.change(|instance| instance.paused = false).await;
+        seconds(10).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_of_the_first_batch_stops_its_running_retry() {
+    for generation in [1, 2] {
+        let (mut world, id) = planning_a_retry().await;
+        let mut retry = world.running_retry(id, &[]).await;
+        if generation == 2 {
+            world.resume_number().await;
+            retry = world.running_retry(retry, &[4]).await;
+        }
+
+        for _ in 0..2 {
+            world.command(id, BatchCommand::Cancel).await;
+        }
+        world.resume_number().await;
+
+        assert_eq!(world.whatsapp.frames().len(), 3 + generation);
+        assert_eq!(
+            world.batch(retry).await.counts[Status::Cancelled as usize],
+            1
+        );
+        let obstacle = world.retry_obstacle(id).await;
+        assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_CANCELLED));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_cancel_is_finished_after_a_restart() {
+    for writes in 1..4 {
+        let (faults, store) = store_with_faults();
+        let mut world = World::on(store, per_second(80.0)).await;
+        world.whatsapp.has_windows();
+        let id = world.start_batch(world.retrying_batch(), 4).await;
+        seconds(3).await;
+        world.decline(0).await;
+        fast_forward(6 * HOUR).await;
+        // The late decline leaves a plan beside the running retry.
+        world.decline(1).await;
+        world.change(|instance| instance.paused = true).await;
+        fast_forward(DAY - 4 * HOUR).await;
+        let first = world.batch(id).await;
+        assert!(first.record.retry_planned_at().is_some());
+
+        faults.refuse_writes_after(Some(writes));
+        let cancel = world
+            .engine
+            .batches()
+            .command(world.account, id, BatchCommand::Cancel);
+        assert!(cancel.await.is_err(), "after {writes} writes");
+        faults.refuse_writes_after(None);
+        world.crash_and_restart().await;
+        seconds(35).await;
+
+        let retry = world.batch(first.retries[0]).await.record;
+        assert_eq!(retry.life().state, BatchState::Cancelled);
+        assert!(world.batch(id).await.record.has_cancelled_retry());
+        assert_eq!(CANCELS.row((), id).get(&*world.store).await.unwrap(), None);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,13 +5,15 @@ use std::time::Duration;
 use zajil_actors::batch::{BatchFigures, NewBatch};
 use zajil_model::batch::{BatchCommand, BatchRules};
 use zajil_model::id::BatchId;
+use zajil_model::message::lifecycle::Status;
 use zajil_model::message::refusal::Reason;
 use zajil_model::time::Timestamp;
 
 use super::rules::{hours, per_minute};
 use super::{like_meta, seconds};
-use crate::support::batches::{new_batch, rows};
+use crate::support::batches::{create_batch_on, new_batch, rows};
 use crate::support::log::TestLog;
+use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second};
 
 impl World {
@@ -71,6 +73,93 @@ async fn slowed_number_shows_expiring_rows_without_a_request() {
     assert!(ends_at.as_seconds().abs_diff(finish.as_seconds()) <= 5);
     assert_eq!(scraped.expires_at, Some(end));
     assert!(world.batch(id).await.expiring.abs_diff(400) <= 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn batches_on_one_number_foresee_their_expired_rows() {
+    let world = World::new(per_second(1.0)).await;
+    let new = world.ending_after(120, BatchRules::default());
+    let ids = [
+        world.start_batch(new.clone(), 100).await,
+        world.start_batch(new, 100).await,
+    ];
+    seconds(20).await;
+    let scraped = world.engine.batches().figures(2);
+
+    seconds(120).await;
+
+    for id in ids {
+        let foreseen = scraped
+            .iter()
+            .find(|batch| batch.id == id)
+            .unwrap()
+            .forecast
+            .expiring;
+        let expired = world.batch(id).await.counts[Status::Expired as usize];
+        assert!(
+            expired.abs_diff(40) <= 5 && foreseen.abs_diff(expired) <= 5,
+            "{foreseen}, {expired}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_counts_only_running_and_scheduled_neighbours() {
+    let world = World::new(per_second(1.0)).await;
+    let draft = world
+        .draft_of(world.ending_after(600, BatchRules::default()), 500)
+        .await;
+    let expiring = async || (world.batch(draft).await.expiring + 5) / 10 * 10;
+    let mut other = world.batch_with(BatchRules::default());
+    let running = world.draft_of(other.clone(), 900).await;
+    assert_eq!(expiring().await, 0);
+
+    world.command(running, BatchCommand::Start).await;
+    assert_eq!(expiring().await, 200);
+    assert!(world.batch(running).await.eta.unwrap() < world.after(905));
+
+    world.command(running, BatchCommand::Pause).await;
+    assert_eq!(expiring().await, 0);
+
+    other.start_at = Some(world.after(300));
+    world.draft_of(other, 900).await;
+    assert_eq!(expiring().await, 50);
+}
+
+#[tokio::test(start_paused = true)]
+async fn forecast_counts_a_neighbour_of_another_node() {
+    let cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let number = crate::support::simulated("slow", per_second(1.0));
+    let number = cluster
+        .engine(1)
+        .directory()
+        .create_instance(account, number)
+        .await
+        .unwrap();
+    let mut ids = Vec::new();
+    for node in [1, 2] {
+        let id = create_batch_on(&cluster, account, &number, node).await;
+        let batches = cluster.engine(node).batches();
+        let mut upload = batches.upload(account, id, 0).await.unwrap();
+        upload.append_rows(rows(0, 300)).await.unwrap();
+        drop(upload);
+        batches
+            .command(account, id, BatchCommand::Start)
+            .await
+            .unwrap();
+        ids.push(id);
+    }
+    seconds(6).await;
+
+    for id in ids {
+        let view = cluster.engine(1).batches().get(account, id).await.unwrap();
+        let takes = view
+            .eta
+            .unwrap()
+            .since(view.record.life().started_at.unwrap());
+        assert!(takes.as_secs().abs_diff(600) <= 10, "{takes:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

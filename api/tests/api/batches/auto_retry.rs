@@ -1,13 +1,56 @@
 //! The option `retry_declined`: its warnings, and the planned retry. It is Friday, 08:00 UTC.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use zajil_actors::runtime::shard_router::ClusterAccess;
+use zajil_api::ApiConfig;
+use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::message::advice::{Advice, Resend};
+use zajil_model::message::refusal::Failure;
 use zajil_model::problem::code;
+use zajil_simulator::SimulatorFactory;
+use zajil_tasks::boxed;
+use zajil_transport::{
+    Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
+};
 
 use crate::batches::audience_checks::{BUYERS, post, to_club, with_club};
 use crate::batches::audiences::{GUESTS, batch, filled, preview, rows_of};
 use crate::support::TestServer;
+
+/// A channel that declines every message, and asks for a wait of a day.
+#[derive(Debug)]
+struct Declining(SimulatorFactory);
+
+#[boxed]
+impl TransportFactory for Declining {
+    fn kind(&self) -> TransportKind {
+        self.0.kind()
+    }
+
+    fn capabilities(&self, settings: &TransportSettings) -> Capabilities {
+        self.0.capabilities(settings)
+    }
+
+    fn advice(&self, failure: Failure) -> Advice {
+        Advice {
+            resend: Resend::After(Duration::from_hours(24)),
+            ..Advice::of(failure.reason)
+        }
+    }
+
+    async fn open(
+        &self,
+        mut spec: TransportSpec,
+        events: EventSink,
+    ) -> Result<Arc<dyn Transport>, OpenError> {
+        let script = json!({ "refusals": [{ "class": "not_allowed", "every": 1 }] });
+        spec.settings.set("script", script.to_string());
+        self.0.open(spec, events).await
+    }
+}
 
 fn retrying() -> Value {
     let mut body = batch("Hi");
@@ -94,4 +137,37 @@ async fn retry_by_hand_is_warned_of_the_planned_one() {
     let shown = post(&server, id, "retry/preview", json!({})).await;
 
     assert!(shown.has_cause(code::AUTO_RETRY_PLANNED), "{}", shown.text);
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_names_the_running_retry_that_it_stops() {
+    let server = TestServer::start(ApiConfig::default(), ClusterAccess::alone(), |simulator| {
+        Arc::new(Declining(simulator))
+    })
+    .await;
+    let mut slow = retrying();
+    slow["rate"] = json!({ "count": 1, "per": "minute" });
+    let id = filled(&server, slow, GUESTS).await;
+    for step in ["seal", "start"] {
+        post(&server, id, step, json!({})).await;
+    }
+    tokio::time::sleep(Duration::from_mins(7)).await;
+    tokio::time::advance(Duration::from_hours(24)).await;
+    tokio::time::sleep(Duration::from_mins(2)).await;
+    let retry = server.get(&format!("/batches/{id}")).await.data()["running_retry_id"].take();
+    let path = format!("/batches/{retry}");
+    assert_eq!(server.get(&path).await.data()["state"], "running");
+
+    let cancelled = post(&server, id, "cancel", json!({})).await;
+
+    let named = cancelled.cause(code::AUTO_RETRY_STOPPED);
+    assert_eq!(named["values"]["batch"], retry.to_string());
+    assert_eq!(server.get(&path).await.data()["state"], "cancelled");
+    let first = cancelled.data();
+    assert_eq!(first["state"], "finished");
+    assert_eq!(first["running_retry_id"], Value::Null);
+    assert_eq!(
+        first["planned_retry"]["obstacle"]["code"],
+        code::AUTO_RETRY_CANCELLED
+    );
 }

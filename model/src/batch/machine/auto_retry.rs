@@ -61,7 +61,8 @@ impl BatchRecord {
         CommandEffect::Changed
     }
 
-    /// Call this before the rules change. To take the rule from a retry is to cancel the next one.
+    /// Call this before the rules change. To take the rule from a retry, or to cancel a retry that
+    /// has the rule, is to cancel the next one.
     pub(super) fn switch_auto_retry(&mut self, is_wanted: bool) {
         let is_refused = matches!(self.auto_retry, Some(AutoRetry::Refused(_)));
         if self.retry_of.is_some() && is_wanted != self.rules.retry_declined && !is_refused {
@@ -69,8 +70,8 @@ impl BatchRecord {
         }
     }
 
-    /// Whether a cancel of the batch also concerns the plans of other attempts. Whoever discards a
-    /// retry of their own does not mean those.
+    /// Whether a cancel of the batch also concerns the automatic retries of its campaign. Whoever
+    /// discards a retry of their own does not mean those.
     pub fn shares_auto_retry(&self) -> bool {
         match self.retry_of {
             None => self.life.state.is_ended(),

@@ -50,6 +50,7 @@ impl BatchRecord {
             BatchCommand::Cancel if self.has_retry_to_cancel() => {
                 return Ok(self.cancel_auto_retry());
             }
+            BatchCommand::Cancel if !state.is_ended() => self.switch_auto_retry(false),
             BatchCommand::Seal if self.copying.is_some() || self.order.is_some() => {
                 self.check_complete()?;
             }
@@ -63,12 +64,8 @@ impl BatchRecord {
         if let Some(why) = self.why_template_stops() {
             return Err(why.into());
         }
-        // Whoever resumes the batch in spite of its old values wants them to be sent.
-        if self.is_paused_by_values() {
-            self.life.keeps_values = true;
-            self.life.awaits_first_check = false;
-            self.life.was_paused_by_check = false;
-        }
+        // Such a pause has not warned of missing people, so the next check may still pause for them.
+        self.life.was_paused_by_check &= !self.is_paused_by_values();
         Ok(())
     }
 }

@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
-    AcceptBatchTemplate, BatchDetail, GetBatchRefusals, GetBatchReport, RenewBatch,
-    TemplateAcceptance,
+    AcceptBatchTemplate, BatchDetail, GetBatchRefusals, GetBatchReport, TemplateAcceptance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_tasks::boxed;
@@ -141,17 +140,7 @@ pub enum BatchAction {
         /// Version of the new text. `zajil campaign show` prints it with both texts.
         version: String,
     },
-    /// Give a campaign the current values of its contacts.
-    ///
-    /// A campaign does this by itself at its start. With this command, a new campaign with the same
-    /// name and recipients takes its place now. If Zajil has paused the campaign because of old
-    /// values, the new one starts.
-    #[command(after_help = examples(&["zajil campaign renew guests"]))]
-    Renew {
-        /// Name or id of the campaign.
-        campaign: String,
-    },
-    /// Cancel all waiting messages of a campaign, or its planned retry.
+    /// Cancel all waiting messages of a campaign, and its automatic retries.
     #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
         /// Name or id of the campaign.
@@ -188,8 +177,8 @@ pub enum BatchAction {
         /// Add the columns of the uploaded list, and write the rows in the order of that list.
         #[arg(long, conflicts_with = "refused")]
         list_columns: bool,
-        /// Add the rows that became no message because they were duplicates, or because their
-        /// people were excluded or had opted out.
+        /// Add every row that became no message although it has no errors, with its line and its
+        /// reason, such as duplicate, not_in_filter or never_asked.
         #[arg(long, conflicts_with = "refused")]
         left_out: bool,
         /// Add the clicks, purchases and revenue that your site has reported.
@@ -253,9 +242,6 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                 json,
             )
             .await
-        }
-        BatchAction::Renew { campaign } => {
-            show(&client, RenewBatch::call(current(campaign).await?), json).await
         }
         BatchAction::Cancel { campaign } => {
             attempts::control(&client, &find(campaign).await?, Control::Cancel, json).await

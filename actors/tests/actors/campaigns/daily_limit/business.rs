@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::{CountPeople, ReportEvents};
@@ -163,6 +164,29 @@ async fn preview_knows_the_count_while_numbers_sleep() {
         forecast.ends_at.unwrap().since(now).as_secs() / 600,
         DAY.as_secs() / 600
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn forecast_shares_the_count_with_a_batch_of_another_number() {
+    let (world, numbers) = business().await;
+    let mut earlier = World::offer_of(&numbers[1]);
+    earlier.start_at = Some(world.clock.now() + Duration::from_secs(60));
+    let mut later = world.offer_batch();
+    (later.start_at, later.ttl_seconds) = (
+        Some(world.clock.now() + Duration::from_secs(600)),
+        Some(3_600),
+    );
+    let (batches, mut expiring) = (world.engine.batches(), Vec::new());
+
+    for new in [earlier, later] {
+        let id = batches.create(world.account, new).await.unwrap().record.id;
+        let mut upload = batches.upload(world.account, id, 0).await.unwrap();
+        upload.append_rows(rows(0, 200)).await.unwrap();
+        world.command(id, BatchCommand::Seal).await;
+        expiring.push(world.batch(id).await.expiring);
+    }
+
+    assert_eq!(expiring, [0, 150]);
 }
 
 #[tokio::test(start_paused = true)]

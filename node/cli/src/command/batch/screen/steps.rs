@@ -1,7 +1,7 @@
 //! The commands that send the unsent rows of a batch.
 
 use zajil_contract::batches::{BatchDetail, Exclusion, RetryOption};
-use zajil_contract::words::{BatchState, PauseRule, PausedBy, Status};
+use zajil_contract::words::{BatchState, PausedBy, Status};
 
 use crate::output::{shown, shown_time};
 
@@ -107,10 +107,7 @@ fn start(detail: &BatchDetail) -> Option<String> {
         .pause
         .as_ref()
         .is_some_and(|pause| pause.by == PausedBy::Client);
-    let rule = detail.pause.as_ref().and_then(|pause| pause.rule.as_ref());
     let (when, verb) = match (&batch.state, batch.not_before) {
-        // The pause itself names both ways to go on.
-        _ if rule == Some(&PauseRule::ValuesChanged) => return None,
         (BatchState::Paused, _) if is_paused_by_hand => ("To continue".to_owned(), "resume"),
         (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
         (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,
@@ -146,7 +143,13 @@ fn later(detail: &BatchDetail) -> Option<String> {
 }
 
 fn planned_retry(detail: &BatchDetail) -> Option<String> {
-    let (retry, id) = (detail.batch.planned_retry.as_ref()?, detail.batch.id);
+    let id = detail.batch.id;
+    if let Some(retry) = detail.batch.running_retry_id {
+        return Some(format!(
+            "The automatic retry {retry} has begun.\nTo cancel it: zajil campaign cancel {id}\n"
+        ));
+    }
+    let retry = detail.batch.planned_retry.as_ref()?;
     let why = retry.obstacle.as_ref().map(|why| shown(&why.message));
     let plan = match (retry.at, why) {
         (None, why) => return Some(format!("No automatic retry: {}\n", why.unwrap_or_default())),

@@ -95,6 +95,10 @@ fn each_kind_of_unsent_row_has_its_command() {
             json!({"state": "finished", "planned_retry": {"at": TIME, "obstacle": null}}),
             "cancel 7",
         ),
+        (
+            json!({"state": "finished", "running_retry_id": 8}),
+            "cancel 7",
+        ),
         (large, "retry --dry-run --reason cancelled 7"),
         (json!({"attempts": [8]}), "show --with-attempts 7"),
         (deleted, "retry --reason cancelled --number NAME 7"),

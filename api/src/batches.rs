@@ -18,6 +18,7 @@ mod content;
 mod create;
 mod downloads;
 mod drafts;
+pub(crate) mod left_out;
 mod preview;
 mod refusals;
 mod replace;
@@ -54,11 +55,11 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(retry::retry_batch)
         .serve(retry::preview_batch_retry)
         .serve(replace::replace_batch)
-        .serve(replace::renew_batch)
         .serve(test_send::test_batch)
         .serve(update::update_batch)
         .serve(upload::upload_recipients)
         .serve(downloads::list_batch_messages)
+        .serve(left_out::list_left_out_rows)
         .serve(report::get_batch_report)
         .serve(refusals::get_batch_refusals);
 }
@@ -101,7 +102,7 @@ async fn list_batches(call: &Call<ListBatches>) -> Answer<Paged<BatchSummary>> {
     let (batches, query) = (call.batches(), &call.query.page);
     let page = batches.list(call.account, page::request(query)).await?;
     Ok(page::of_stored(&call.url(), query, page, |record| {
-        may_use(call, &record).then(|| show_batch_summary(&record, call.now()))
+        may_use(call, &record).then(|| show_batch_summary(&record))
     }))
 }
 

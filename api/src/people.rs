@@ -23,6 +23,7 @@ use zajil_model::problem::Problem;
 
 use crate::accounts::country::default_country;
 use crate::auth::Caller;
+use crate::batches::left_out;
 use crate::call::Call;
 use crate::call::router::Router;
 use crate::edge::error::{Answer, ApiError};
@@ -89,7 +90,13 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
     let capped = is_capped(true).await?;
     let contacts = contacts_of(call, &search.addresses).await?;
     let groups = BTreeSet::from_iter(contacts.iter().flat_map(Contact::groups));
+    let mut batch = None;
+    if let Some(id) = call.query.batch_id {
+        let found = left_out::of_person(call, id, &search.addresses, contacts.first());
+        batch = Some(Box::pin(found).await?);
+    }
     Ok(PersonDetail {
+        batch,
         name: name_among(contacts, named),
         group_ids: groups.into_iter().collect(),
         moved_to: Box::pin(new_address(call, &address)).await?,

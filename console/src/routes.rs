@@ -67,6 +67,7 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/campaigns/sample" campaigns::sample::create;
     VIEWER GET  "/campaigns/{id}" campaigns::detail::show;
     VIEWER GET  "/campaigns/{id}/people" campaigns::people::show;
+    VIEWER GET  "/campaigns/{id}/left-out" campaigns::left_out::show;
     VIEWER GET  "/campaigns/{id}/report.csv" campaigns::report;
     VIEWER GET  "/campaigns/{id}/refused.csv" campaigns::refused_rows;
     SENDER POST "/campaigns/{id}/edit" drafts::edit::reopen;
@@ -76,7 +77,6 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/campaigns/{id}/unschedule" campaigns::unschedule;
     SENDER POST "/campaigns/{id}/pause" campaigns::pause;
     SENDER POST "/campaigns/{id}/resume" campaigns::resume;
-    SENDER POST "/campaigns/{id}/renew" campaigns::renew;
     SENDER POST "/campaigns/{id}/accept-template" campaigns::accept_template;
     SENDER POST "/campaigns/{id}/cancel" campaigns::cancel;
     SENDER GET  "/campaigns/{id}/retry" campaigns::retry::form;

@@ -23,11 +23,11 @@ pub mod auto_pause;
 pub mod auto_retry;
 pub mod check;
 pub mod cohort;
+mod conditions;
 mod deleted_groups;
 mod distribution;
 mod earlier;
 mod forecast;
-pub mod freshness;
 pub mod hours;
 pub mod languages;
 pub mod machine;
@@ -45,12 +45,13 @@ mod rules;
 pub mod shared_words;
 mod start_time;
 mod text;
+pub mod turn;
 
 pub use deleted_groups::DeletedGroups;
 pub use distribution::pick_instance;
 pub use forecast::{Forecast, RemainingPart, forecast};
 pub use phase::Phase;
-pub use progress::Progress;
+pub use progress::{LeftOut, Progress};
 pub use prominence::Prominence;
 pub use record::{BatchRecord, Sender};
 pub use rules::BatchRules;
@@ -198,11 +199,13 @@ pub struct Batch {
     /// Whether a check has paused the batch because of its people. The next one skips them instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_paused_by_check: bool,
-    /// The same for rows that have become invalid. This and the next field are stored from format 8
-    /// on.
+    /// The same for rows that have become invalid.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_paused_by_invalid_values: bool,
-    /// Whether a user has chosen to send the old values of the contacts.
+    /// Whether rows have waited in vain for their contacts, so that the next check skips them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_waited: bool,
+    /// Whether a user has chosen to send the old values of the contacts, which version 0.8 offered.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_values: bool,
     /// Set from the start until a check of the audience lets the first row leave.
@@ -229,6 +232,7 @@ impl Batch {
             checked_at: None,
             was_paused_by_check: false,
             was_paused_by_invalid_values: false,
+            has_waited: false,
             keeps_values: false,
             awaits_first_check: false,
             counted_start: None,

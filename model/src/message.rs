@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::batch::audience::SourceKind;
 use crate::batch::cohort::{Cohort, LanguageIndex};
+use crate::batch::turn::ChangedText;
 use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::people::address::Address;
 use crate::people::zone::Zone;
@@ -238,6 +239,11 @@ impl ListPosition {
 }
 
 impl Message {
+    /// Returns the line of a batch's list from which the message was made.
+    pub fn line(&self) -> Option<u64> {
+        self.list_position?.1.map(u64::from)
+    }
+
     /// Returns the approximate size in bytes, in memory and encoded.
     pub fn size_bytes(&self) -> usize {
         /// Fields beside the payload, and bookkeeping.
@@ -248,6 +254,15 @@ impl Message {
             .as_ref()
             .map_or(0, |extra| extra.json.len());
         OVERHEAD + self.payload.size_bytes() + quote + extra
+    }
+
+    #[must_use]
+    pub fn with_text(&self, text: &ChangedText) -> Self {
+        Self {
+            payload: text.payload.clone(),
+            has_token: text.has_token,
+            ..self.clone()
+        }
     }
 
     /// Returns the time by which an erasure judges a message that was accepted at `created_at`. A
@@ -366,6 +381,17 @@ impl MessageRef {
 
     pub const fn index(&self) -> u32 {
         self.index
+    }
+
+    /// Returns another content under the same id, in a chunk of its own.
+    #[must_use]
+    pub fn with_message(&self, message: Message) -> Self {
+        let chunk = Arc::new(Chunk {
+            first: self.id(),
+            messages: vec![message],
+            ..*self.chunk
+        });
+        Self { chunk, index: 0 }
     }
 
     /// Returns whether the message is scheduled when it is accepted.

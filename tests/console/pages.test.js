@@ -135,6 +135,7 @@ async function populate(site, isArabic) {
     person: `people/${phones(1)[0]}`,
     draft: `campaigns/${draft}`,
     campaign: `campaigns/${running}`,
+    "campaign-left-out": `campaigns/${running}/left-out`,
     "campaign-people": `campaigns/${running}/people?status=not_read`,
     "reports-year": "reports?period=this_year",
     overview: "",

@@ -8,12 +8,11 @@ use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::batch::order::Bookmark;
 use zajil_model::id::{AccountId, BatchId, ContactId};
-use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
-use zajil_storage::MessageRecord;
+use zajil_storage::{MessageRecord, StoreError};
 
-use super::attempts::{inherits_definition, is_attempt};
+use super::attempts::{inherits_definition, is_attempt, is_in_audiences};
 use super::list_order::Cursor;
 use super::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
@@ -34,8 +33,6 @@ pub struct AudienceReader<'a> {
     source: Option<Source<'a>>,
     /// An exclusion needs no columns, and also covers rows that another attempt has.
     is_exclusion: bool,
-    /// Whether an audience check reads the rows, which needs the answers of their contacts.
-    is_check: bool,
     /// The batch that takes the rows.
     target: Option<Box<BatchRecord>>,
     rows: u64,
@@ -84,6 +81,8 @@ struct BatchSource<'a> {
     inherited: Option<Audience>,
     accepted: u64,
     is_to_contacts: bool,
+    /// Set if the rows that were made from contacts get the current values of those.
+    header: Option<ContactHeader>,
     /// To what the lists of the batch say no, by the hash of a consent key.
     declined: FxHashMap<u64, OptOutScope>,
 }
@@ -101,7 +100,6 @@ impl Batches {
             unread_groups: audience.groups_to_read().into_iter(),
             source: None,
             is_exclusion: false,
-            is_check: false,
             target: None,
             rows: 0,
             source_number: 0,
@@ -126,11 +124,9 @@ impl<'a> AudienceReader<'a> {
             let mut block = match &mut self.source {
                 Some(Source::Batch(batch)) => {
                     let mut rows = batch.next_block(&mut self.gaps).await?;
-                    if self.is_check || !self.is_exclusion {
-                        let (batches, account) = (self.batches, self.account);
-                        let renewed =
-                            batches.renew_answers(account, &mut rows, batch.is_to_contacts);
-                        Box::pin(renewed).await?;
+                    if !self.is_exclusion {
+                        Box::pin(batch.follow_contacts(self.batches, self.account, &mut rows))
+                            .await?;
                     }
                     rows
                 }
@@ -138,9 +134,12 @@ impl<'a> AudienceReader<'a> {
                 Some(Source::Kept(kept)) => kept.next_block(&mut self.gaps).await?,
                 None => Vec::new(),
             };
-            for row in &mut block {
-                self.rows += 1;
-                row.source.line = Some(self.rows);
+            // Kept rows have their lines, and the rows behind them get the same ones as before.
+            if !matches!(self.source, Some(Source::Kept(_))) {
+                for row in &mut block {
+                    self.rows += 1;
+                    row.source.line = Some(self.rows);
+                }
             }
             if !block.is_empty() {
                 return Ok(Some(block));
@@ -206,9 +205,14 @@ impl<'a> AudienceReader<'a> {
         self
     }
 
-    pub(super) const fn for_check(mut self) -> Self {
-        self.is_check = true;
-        self
+    async fn contact_header(&self) -> Result<ContactHeader, StoreError> {
+        let defaults = self
+            .target
+            .as_ref()
+            .map(|target| &target.text.variables[..]);
+        self.batches
+            .contact_header(self.account, defaults.unwrap_or_default())
+            .await
     }
 
     async fn next_source(&mut self) -> Result<Option<Source<'a>>, BatchError> {
@@ -235,10 +239,10 @@ impl<'a> AudienceReader<'a> {
             let mut declined = FxHashMap::default();
             if taker.is_some() {
                 let mut rows = batches
-                    .declined_rows(&batches.attempts().first_attempt(record.clone()).await?)
+                    .receipt_pages(&batches.attempts().first_attempt(record.clone()).await?)
                     .await?;
-                while let Some(page) = rows.next_page().await? {
-                    for row in page {
+                while let Some(page) = rows.next().await? {
+                    for row in page.receipts.into_iter().flat_map(|own| own.declined) {
                         let scope = declined
                             .entry(row.recipient.consent_key().stable_hash())
                             .or_insert(row.scope);
@@ -246,7 +250,12 @@ impl<'a> AudienceReader<'a> {
                     }
                 }
             }
+            let mut header = None;
+            if !self.is_exclusion && record.is_checked() && !record.life().keeps_values {
+                header = Some(self.contact_header().await?);
+            }
             return Ok(Some(Source::Batch(Box::new(BatchSource {
+                header,
                 wanted,
                 messages: batches.in_list_order(&record),
                 cursor: Cursor {
@@ -277,13 +286,7 @@ impl<'a> AudienceReader<'a> {
             .await?;
         let mut header = ContactHeader::default();
         if !self.is_exclusion {
-            let defaults = self
-                .target
-                .as_ref()
-                .map(|target| &target.text.variables[..]);
-            header = batches
-                .contact_header(account, defaults.unwrap_or_default())
-                .await?;
+            header = self.contact_header().await?;
         }
         Ok(Some(Source::Group(Box::new(GroupSource::new(
             members, header,
@@ -301,11 +304,7 @@ impl BatchSource<'_> {
                     .extend((deleted > 0).then_some((batch, deleted)));
                 break;
             };
-            if !self.cursor.pass(&record) || record.message().is_lost() {
-                continue;
-            }
-            // If the no had come first in the list, this message would not exist.
-            if record.state.failure == Some(Failure::of(Reason::NoConsent)) {
+            if !self.cursor.pass(&record) || !is_in_audiences(&record) {
                 continue;
             }
             let is_free = Standing::of(&best.state).is_free();
@@ -337,8 +336,13 @@ impl BatchSource<'_> {
                 content: None,
                 client_ref: message.client_ref.as_deref().map(str::to_owned),
             };
+            let is_of_contact =
+                self.header.is_some() && message.copied_from.is_some_and(SourceKind::is_contact);
             let from = match &self.inherited {
-                Some(audience) => message.copied_from.filter(|kind| audience.can_lose(*kind)),
+                Some(audience) => message
+                    .copied_from
+                    .filter(|kind| is_of_contact || audience.can_lose(*kind)),
+                None if is_of_contact => Some(SourceKind::BatchOfContacts),
                 None => Some(SourceKind::Batch),
             };
             let mut row = copied(row, record.stored_since(), from);

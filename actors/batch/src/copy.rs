@@ -3,14 +3,16 @@
 use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::LeftOut;
 use zajil_model::batch::cohort::Cohort;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
 
+use super::receipts::Receipt;
 use super::row_conversion::ConvertedRows;
 use super::{BatchError, Batches};
-use super::{BatchRecord, Progress};
+use super::{BatchRecord, LeftOutRow, Progress, RowSource};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopiedRow {
@@ -55,7 +57,7 @@ pub(super) fn convert(
         progress: before,
         ..ConvertedRows::default()
     };
-    let progress = &mut converted.progress;
+    let (progress, mut receipt) = (&mut converted.progress, Receipt::new(&[], Vec::new()));
     for row in rows
         .into_iter()
         .filter(|copied| Some(copied.source) > before.copied)
@@ -64,10 +66,18 @@ pub(super) fn convert(
         progress.copied = Some(row.source);
         let number = record.next_number(progress) - 1;
         let (to, origin_at) = (&row.message.recipient, row.message.origin_at);
-        if origin_at.is_some_and(|at| suppressed.is_erased(to, at))
-            || suppressed.suppresses(to, record.text.purpose())
-        {
+        if origin_at.is_some_and(|at| suppressed.is_erased(to, at)) {
             progress.suppressed += 1;
+        } else if suppressed.suppresses(to, record.text.purpose()) {
+            let source = RowSource {
+                line: row.message.line(),
+                origin_at,
+                ..RowSource::default()
+            };
+            let (why, position) = (LeftOut::OptedOut, progress.rows_received - 1);
+            progress.leave_out(why, false);
+            let row = LeftOutRow::new(Some(to.clone()), why, position, &source);
+            receipt.left_out.push(row);
         } else {
             progress.accepted += 1;
             if let Some(language) = row.cohort.and_then(Cohort::language) {
@@ -80,5 +90,6 @@ pub(super) fn convert(
             of_instance.push((number, row.message));
         }
     }
+    converted.receipt = Some(receipt.to_write(record.id, before.rows_received));
     converted
 }

@@ -105,7 +105,10 @@ impl ListOrder {
 impl Cursor {
     /// Moves past the next row of the list, and returns whether it is new.
     pub(super) fn pass(&mut self, record: &MessageRecord) -> bool {
-        let row = row_of(record).map_or(self.next, u64::from);
+        self.pass_row(row_of(record).map_or(self.next, u64::from))
+    }
+
+    pub(super) const fn pass_row(&mut self, row: u64) -> bool {
         self.next = row + 1;
         row >= self.from
     }

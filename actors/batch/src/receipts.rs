@@ -5,14 +5,17 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable};
-use zajil_model::id::BatchId;
-use zajil_model::people::address::fnv1a;
+use zajil_model::id::{AccountId, BatchId};
+use zajil_model::people::address::{Address, fnv1a};
 use zajil_model::problem;
+use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
-use super::{BLOCK_ROWS, BatchError, Batches, DeclinedRow, LeftOutRow, UploadRow, store};
+use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Progress, store};
+use super::{DeclinedRow, LeftOutRow, UploadRow};
 
-/// Rows whose receipts share a partition, and are read together: 50 kB, or 1 MB if all say no. Part
+/// Rows whose receipts share a partition, and are read together: 50 kB, or 2 MB if all say no. Part
 /// of the stored keys.
 const PAGE_ROWS: u64 = 10_000;
 
@@ -32,26 +35,77 @@ pub struct Receipt {
     pub(super) declined: Vec<DeclinedRow>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) left_out: Vec<LeftOutRow>,
+    /// Whether `left_out` has the rows of every reason. Version 0.8 and earlier stored only
+    /// duplicates, excluded people and opt-outs.
+    #[serde(default)]
+    pub(super) is_complete: bool,
+}
+
+/// Reads the receipts of a batch, and then those of the drafts whose lists it has kept.
+#[derive(Debug)]
+pub(super) struct ReceiptPages {
+    batches: Batches,
+    account: AccountId,
+    created_at: Timestamp,
+    /// The batch and its drafts, newest first.
+    pub(super) drafts: Vec<(BatchId, Progress)>,
+    /// A row of the next page, if the rows of all drafts are counted in that order.
+    pub(super) position: u64,
+}
+
+/// Has no rows of erased people.
+#[derive(Debug)]
+pub(super) struct ReceiptPage {
+    pub(super) receipts: Vec<Receipt>,
+    /// False for an earlier draft.
+    pub(super) is_own: bool,
+    /// The position of the first row of its draft.
+    pub(super) offset: u64,
+}
+
+impl ReceiptPages {
+    pub(super) async fn next(&mut self) -> Result<Option<ReceiptPage>, StoreError> {
+        let (ports, mut offset) = (&self.batches.0.ports, 0);
+        for (place, (batch, progress)) in self.drafts.iter().enumerate() {
+            let (row, end) = (self.position - offset, progress.rows_received);
+            if row >= end {
+                offset += end;
+                continue;
+            }
+            let page = row / PAGE_ROWS;
+            let stored = RECEIPTS.scan((*batch, page)).entries(&*ports.rows).await?;
+            let opt_outs = ports.opt_outs.suppressions(self.account).await?;
+            let is_shown = |person: &Address, origin_at: Option<Timestamp>| {
+                let at = origin_at.unwrap_or(self.created_at);
+                !opt_outs.is_erased(person, at.min(self.created_at))
+            };
+            let mut receipts = Vec::new();
+            for (_, mut receipt) in stored.into_iter().filter(|(first, _)| *first < end) {
+                let (noes, rows) = (&mut receipt.declined, &mut receipt.left_out);
+                noes.retain(|no| is_shown(&no.recipient, no.origin_at));
+                rows.retain(|row| row.recipient.iter().all(|to| is_shown(to, row.origin_at)));
+                receipts.push(receipt);
+            }
+            self.position = offset + end.min((page + 1) * PAGE_ROWS);
+            return Ok(Some(ReceiptPage {
+                receipts,
+                is_own: place == 0,
+                offset,
+            }));
+        }
+        Ok(None)
+    }
 }
 
 impl Receipt {
     pub(super) fn new(rows: &[UploadRow], declined: Vec<DeclinedRow>) -> Self {
-        let filled = rows.iter().take_while(|row| !row.is_blank());
+        let filled = rows.iter().take_while(|row| !row.source.is_blank());
         let digests = filled.map(digest).collect();
         Self {
             digests,
             declined,
             left_out: Vec::new(),
-        }
-    }
-
-    /// Stands for renewed rows. It matches no uploaded row, so a client that still counts without
-    /// them is told the next number, and none of its rows is taken for a repetition.
-    pub(super) fn of_renewed(rows: usize) -> Self {
-        Self {
-            digests: vec![0; rows],
-            declined: Vec::new(),
-            left_out: Vec::new(),
+            is_complete: true,
         }
     }
 
@@ -61,6 +115,41 @@ impl Receipt {
 }
 
 impl Batches {
+    /// Returns the progress of a batch and of the drafts whose lists it has kept, newest first.
+    #[boxed]
+    pub async fn uploads_of(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<Vec<(BatchId, Progress)>, StoreError> {
+        let earlier = record.earlier_draft().filter(|_| record.retry_of.is_none());
+        let (mut next, mut found) = (Some((record.id, earlier)), Vec::new());
+        while let Some((id, earlier)) = next.take() {
+            let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
+            found.push((id, progress.unwrap_or_default()));
+            if let Some(earlier) = earlier {
+                let draft = store::BATCHES
+                    .row(record.account, earlier)
+                    .get(self.store())
+                    .await?;
+                next = draft.map(|draft| (draft.id, draft.earlier_draft()));
+            }
+        }
+        Ok(found)
+    }
+
+    pub(super) async fn receipt_pages(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<ReceiptPages, StoreError> {
+        Ok(ReceiptPages {
+            batches: self.clone(),
+            account: record.account,
+            created_at: record.life().created_at,
+            drafts: self.uploads_of(record).await?,
+            position: 0,
+        })
+    }
+
     /// Refuses rows that differ from those that the batch has at their positions, which begin at
     /// `from`. Rows that were stored without a receipt cannot be compared.
     pub(super) async fn check_repeated(
@@ -99,7 +188,7 @@ impl Batches {
 }
 
 /// Returns the pages of the blocks that begin before a row.
-pub(super) const fn pages(end: u64) -> Range<u64> {
+const fn pages(end: u64) -> Range<u64> {
     0..end.div_ceil(PAGE_ROWS)
 }
 

@@ -99,21 +99,24 @@ impl Batches {
                     });
                     found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
                 }
-                let mut declined = self.declined_rows(&batch).await?;
+                let mut pages = self.receipt_pages(&batch).await?;
+                // The rows of an earlier draft are found under that draft.
+                pages.drafts.truncate(1);
                 while batch.life().created_at > since
-                    && let Some((nos, others)) = declined.next_with_left_out().await?
+                    && let Some(page) = pages.next().await?
                 {
-                    let nos = nos
-                        .iter()
-                        .map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));
-                    let others = others
-                        .iter()
-                        .map(|row| (&row.recipient, row.row, ["left_out", row.why.label()]));
-                    // The row of an earlier draft has no number, and is found under that draft.
-                    let own = nos
+                    let noes = page.receipts.iter().flat_map(|own| &own.declined);
+                    let noes =
+                        noes.map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));
+                    let others = page.receipts.iter().flat_map(|own| &own.left_out);
+                    let others = others.filter_map(|row| {
+                        let why = ["left_out", row.why.label()];
+                        Some((row.recipient.as_ref()?, row.position, why))
+                    });
+                    let own = noes
                         .chain(others)
                         .filter(|(recipient, ..)| keys.contains(&recipient.opt_out_key()))
-                        .filter_map(|(recipient, row, why)| Some(as_refused(recipient, row?, why)));
+                        .map(|(recipient, row, why)| as_refused(recipient, row, why));
                     found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
                 }
             }
@@ -163,6 +166,14 @@ impl Batches {
                 }
                 self.delete_cells(batch.id).await?;
                 self.delete_receipts(batch.id).await?;
+                // Rows that wait outlive their retention, and must keep their texts.
+                if !batch.audience.is_empty() {
+                    if batch.life().ended_at.is_none_or(|at| at >= oldest_kept) {
+                        is_first = false;
+                        continue;
+                    }
+                    self.delete_changed_texts(&batch).await?;
+                }
                 if is_first {
                     EXPIRED
                         .row(account, ())

@@ -6,7 +6,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::batch::cohort::Cohort;
-use zajil_model::batch::pick_instance;
+use zajil_model::batch::{LeftOut, pick_instance};
 use zajil_model::channel_templates::TemplateSlots;
 use zajil_model::contacts::column::is_among;
 use zajil_model::id::InstanceId;
@@ -20,7 +20,7 @@ use zajil_storage::RowWrite;
 use zajil_transport::{TransportFactory, Unfit};
 
 use super::cells::CellWriter;
-use super::left_out::{LeftOut, LeftOutRow};
+use super::left_out::LeftOutRow;
 use super::people::{Person, PersonSet, TakenRows};
 use super::refused::names;
 use super::row_notes::RowWatch;
@@ -121,43 +121,38 @@ impl RowConverter<'_> {
         let first_no = person
             .as_ref()
             .and_then(|person| taken.declined.first_row(person));
-        let left_out = |why| {
-            let recipient = &row.as_ref().ok()?.recipient;
+        let to = row.as_ref().ok().map(|row| &row.recipient);
+        let store = |converted: &mut ConvertedRows, why, to: Option<&Address>| {
             let stored_at = source.origin_at.unwrap_or(self.record.life().created_at);
-            let is_erased = self.suppressed.is_erased(recipient, stored_at);
-            (!is_erased).then(|| LeftOutRow::new(recipient, why, number, &source))
+            if !source.is_blank() && to.is_none_or(|to| !self.suppressed.is_erased(to, stored_at)) {
+                let row = LeftOutRow::new(to.cloned(), why, number, &source);
+                converted.left_out.push(row);
+            }
         };
+        let leave_out = |converted: &mut ConvertedRows, why, to: Option<&Address>| {
+            let is_from_list = !source.is_from_audience();
+            converted.progress.leave_out(why, is_from_list);
+            store(converted, why, to);
+        };
+        let overrule = |converted: &mut ConvertedRows| {
+            converted.progress.overrule();
+            store(converted, LeftOut::NoConsent, to);
+        };
+        if let Some((why, to)) = &source.left_out {
+            return leave_out(converted, *why, to.as_ref());
+        }
         let message = match &row {
-            Ok(_) if is_in(self.excluded) => {
-                converted.progress.excluded += 1;
-                converted.progress.has_excluded_list |= !source.is_from_audience();
-                converted.left_out.extend(left_out(LeftOut::Excluded));
-                return;
-            }
-            Ok(_) if first_no.is_some_and(|no| no <= number) => {
-                return converted.progress.overrule();
-            }
+            Ok(_) if is_in(self.excluded) => return leave_out(converted, LeftOut::Excluded, to),
+            Ok(_) if first_no.is_some_and(|no| no <= number) => return overrule(converted),
             Ok(row) if is_in(&taken.people) => {
-                converted.progress.duplicates += 1;
-                converted.left_out.extend(left_out(LeftOut::Duplicate));
                 let message = self.message(row, number, &source, filler);
                 converted.duplicates.extend(message);
-                return;
+                return leave_out(converted, LeftOut::Duplicate, to);
             }
             Ok(row) if self.is_suppressed(&row.recipient, &source) => {
-                converted.progress.suppressed += 1;
-                converted.left_out.extend(left_out(LeftOut::OptedOut));
-                return;
+                return leave_out(converted, LeftOut::OptedOut, to);
             }
             Ok(row) => self.message(row, number, &source, filler),
-            Err(_) if source.is_left_out => {
-                converted.progress.not_in_filter += u64::from(source.is_not_in_filter);
-                converted.progress.without_consent += u64::from(!source.is_not_in_filter);
-                converted.progress.has_filtered_list |=
-                    source.is_not_in_filter && !source.is_from_audience();
-                converted.progress.suppressed += 1;
-                return;
-            }
             Err(errors) => Err(errors.clone()),
         };
         let assigned = message.and_then(|message| {
@@ -177,8 +172,7 @@ impl RowConverter<'_> {
             Ok((_, message))
                 if self.record.text.skips_identical && !taken.add_message(&message) =>
             {
-                converted.progress.duplicates += 1;
-                converted.left_out.extend(left_out(LeftOut::Duplicate));
+                leave_out(converted, LeftOut::Duplicate, to);
             }
             Ok((instance, message)) => {
                 if self.record.duplicates == Duplicates::Skip {
@@ -186,7 +180,7 @@ impl RowConverter<'_> {
                 }
                 // A later no is applied last, so that the rows count as if it came in a later block.
                 if first_no.is_some() {
-                    return converted.progress.overrule();
+                    return overrule(converted);
                 }
                 converted.progress.accepted += 1;
                 if let Some(language) = self.record.text.language_of(&message.payload) {

@@ -11,7 +11,7 @@ use zajil_actors_records::identity::moves::LeftNumbers;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::channel_templates::TemplateComponents;
 use zajil_model::id::AccountId;
-use zajil_model::message::{ListPosition, Message, Payload, link};
+use zajil_model::message::{Message, Payload, link};
 use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
@@ -187,8 +187,7 @@ impl RowWatch {
                 .get(&person)
                 .is_some_and(|first| *first != content)
             {
-                let line = message.list_position.and_then(|ListPosition(_, line)| line);
-                let line = line.map(|line| line.to_string()).unwrap_or_default();
+                let line = message.line().map_or_default(|line| line.to_string());
                 self.notes.different_duplicates.add(line);
             }
         }

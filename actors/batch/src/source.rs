@@ -2,6 +2,7 @@
 //! them again.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::LeftOut;
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::id::MessageId;
 use zajil_model::opt_outs::suppression::OptOutScope;
@@ -39,13 +40,10 @@ pub struct RowSource {
     /// Other cells by column name. A column may have the same name as a field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cells: Vec<(String, String)>,
-    /// Whether a column says that the person wants no messages. The row then counts as suppressed.
-    /// It also has an error, which says why it is left out.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_left_out: bool,
-    /// Whether the row is left out because it does not meet the filter of the batch.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_not_in_filter: bool,
+    /// Why the row is left out, whatever the other rows are, and its recipient if that is valid.
+    /// Such a row has no [`NewRow`], but is not refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<(LeftOut, Option<Address>)>,
     /// The person for whom the row says no, and to what. That need not cover this batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub says_no: Option<(Address, OptOutScope)>,
@@ -74,8 +72,7 @@ impl UploadRow {
     /// Stands for a contact that is not in the filter. It is counted, but nothing of it is stored.
     pub(super) fn blank() -> Self {
         let source = RowSource {
-            is_left_out: true,
-            is_not_in_filter: true,
+            left_out: Some((LeftOut::NotInFilter, None)),
             copied_from: Some(SourceKind::Group),
             ..RowSource::default()
         };
@@ -84,15 +81,19 @@ impl UploadRow {
             source,
         }
     }
-
-    pub(super) fn is_blank(&self) -> bool {
-        self.row.as_ref().is_err_and(Vec::is_empty)
-    }
 }
 
 impl RowSource {
     pub(super) const fn is_from_audience(&self) -> bool {
         self.copied_from.is_some() || self.copy_of.is_some()
+    }
+
+    pub(super) const fn is_from_group(&self) -> bool {
+        matches!(self.copied_from, Some(SourceKind::Group)) && self.copy_of.is_none()
+    }
+
+    pub(super) const fn is_blank(&self) -> bool {
+        self.is_from_group() && matches!(self.left_out, Some((_, None)))
     }
 
     /// Adds the cells of a row that could be parsed, but is refused.

@@ -1,10 +1,8 @@
-//! Routes that give a draft another text, audience, filter or exclusion, or the current values of its
-//! contacts, by replacing it.
+//! Route that gives a draft another text, audience, filter or exclusion, by replacing it.
 
 use zajil_actors::batch::{BatchRecord, BatchText, BatchView, KeptPeople, Provenance, Revision};
 use zajil_contract::batches::{
-    self as contract, BatchDetail, BatchReplacement, InstanceList, NewBatch, RenewBatch,
-    ReplaceBatch,
+    self as contract, BatchDetail, BatchReplacement, InstanceList, NewBatch, ReplaceBatch,
 };
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
@@ -29,22 +27,15 @@ mod earlier;
 pub(super) async fn replace_batch(call: &Call<ReplaceBatch>) -> Answer<Reply<BatchDetail>> {
     let (record, body) = (find_record(call, call.id).await?, call.body()?);
     require_copyable(call, &record)?;
-    call.create_once(|creation| Box::pin(replace(call, creation, &record, Some(body))))
+    call.create_once(|creation| Box::pin(replace(call, creation, &record, body)))
         .await
 }
 
-pub(super) async fn renew_batch(call: &Call<RenewBatch>) -> Answer<Reply<BatchDetail>> {
-    let record = find_record(call, call.id).await?;
-    call.create_once(|creation| Box::pin(replace(call, creation, &record, None)))
-        .await
-}
-
-/// Without a body, only the values change.
 async fn replace(
     call: &Context,
     creation: Creation,
     record: &BatchRecord,
-    body: Option<BatchReplacement>,
+    body: BatchReplacement,
 ) -> Answer<BatchDetail> {
     let batches = call.batches();
     let id = match creation {
@@ -64,25 +55,18 @@ async fn create(
     call: &Context,
     id: Option<BatchId>,
     record: &BatchRecord,
-    body: Option<BatchReplacement>,
+    body: BatchReplacement,
 ) -> Answer<BatchId> {
-    let (batches, renews) = (call.batches(), body.is_none());
+    let batches = call.batches();
     let old = batches.replaceable(record).await?;
-    let mut revision = Box::pin(revise(call, &old.record, body.unwrap_or_default())).await?;
-    revision.resumes = renews;
+    let revision = Box::pin(revise(call, &old.record, body)).await?;
     Box::pin(warn_of_purpose(call, &old, &revision)).await?;
     let planned = batches.plan_replacement(&old, id, revision).await?;
     if !planned.order.source.audience().is_empty() {
         require_contacts(call)?;
     }
     // The forms of the console can express a batch only as long as nothing else has changed it.
-    let mut provenance = Provenance::default();
-    if renews {
-        provenance = Provenance {
-            reopened_as: None,
-            ..batches.provenance(record.id).await?
-        };
-    }
+    let provenance = Provenance::default();
     let id = planned.record.id;
     store_campaign(call, planned, provenance, Vec::new()).await?;
     let report = batches.await_order(call.account, id).await?;
@@ -139,7 +123,6 @@ async fn revise(call: &Context, old: &BatchRecord, mut body: BatchReplacement) -
     text.filter().check()?;
     Ok(Revision {
         people,
-        resumes: false,
         text,
         audience,
         exclude,
@@ -208,7 +191,7 @@ async fn find_text(call: &Context, old: &BatchRecord, body: BatchReplacement) ->
     Ok(text)
 }
 
-/// Rows that marketing has left out were not stored, so a service message cannot bring them back.
+/// Rows that marketing has left out have no stored cells, so a service message cannot bring them back.
 async fn warn_of_purpose(call: &Context, old: &BatchView, revision: &Revision) -> Answer<()> {
     let is_marketing = |text: &BatchText| text.purpose() == Purpose::Marketing;
     if revision.people != KeptPeople::Nobody
@@ -216,10 +199,10 @@ async fn warn_of_purpose(call: &Context, old: &BatchView, revision: &Revision) -
         && !is_marketing(&revision.text)
     {
         let uploads = call.batches().uploads_of(&old.record).await?;
-        let rows: u64 = uploads
+        let rows = uploads
             .iter()
             .map(|(_, progress)| progress.without_withdrawn().suppressed - progress.not_in_filter)
-            .sum();
+            .fold(0, u64::max);
         call.warn((rows > 0).then(|| problem::marketing_rows_stay_out(rows)));
     }
     Ok(())

@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 use futures_util::stream;
-use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder, ShownColumns};
+use zajil_actors::batch::{
+    BatchRecord, Campaign, CellReader, LeftOutRows, ListOrder, ShownColumns,
+};
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
 use zajil_lists::{CsvCell, MergedHeader};
@@ -20,13 +22,12 @@ use crate::edge::error::Answer;
 use crate::edge::response::{StreamError, streamed};
 use crate::lists::csv_text::{CsvText, broken};
 use crate::messages::login_codes::LoginCodes;
-use declined::DeclinedLines;
 use flows::FlowColumns;
 use outcomes::{OutcomeColumns, REPORT_HEADER};
 use rows::Rows;
 
-mod declined;
 mod flows;
+mod left_out;
 mod outcomes;
 mod rows;
 
@@ -65,7 +66,7 @@ pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Repl
 struct Report {
     rows: Rows,
     has_all_messages: bool,
-    declined: DeclinedLines,
+    left_out: LeftOutRows,
     /// With a campaign, each line has the best message among the attempts of its row.
     campaign: Option<Campaign>,
     status: Option<Status>,
@@ -127,13 +128,11 @@ impl Report {
         Ok(Self {
             rows,
             has_all_messages: false,
-            declined: DeclinedLines::open(
-                batches,
-                batch,
-                query.left_out == Some(true),
-                query.status,
-            )
-            .await?,
+            left_out: if query.left_out == Some(true) {
+                batches.left_out_rows(batch, 0).await?
+            } else {
+                batches.people_who_said_no(batch).await?
+            },
             outcomes: OutcomeColumns::new(
                 members.unwrap_or(std::slice::from_ref(batch)),
                 zone,
@@ -166,10 +165,14 @@ impl Report {
             Some(flows) => flows.cells(&best).await?,
             None => vec![Vec::new(); best.len()],
         };
+        let mut changed = Vec::new().into_iter();
+        if let Some(reader) = &self.cells {
+            changed = reader.changed(&best).await.map_err(broken)?.into_iter();
+        }
         for ((record, best), answers) in rows.into_iter().zip(best).zip(answers) {
-            let cells = match &mut self.cells {
-                Some(reader) => reader.take(record.message()).await.map_err(broken)?,
-                None => None,
+            let cells = match (changed.next().flatten(), &mut self.cells) {
+                (None, Some(reader)) => reader.take(record.message()).await.map_err(broken)?,
+                (changed, _) => changed,
             };
             let cells = self
                 .shown
@@ -180,9 +183,9 @@ impl Report {
             let last = self.outcomes.last_of(&best).chain(answers);
             self.csv.write_cells(line.map(CsvCell::Text).chain(last))?;
         }
-        if self.has_all_messages && self.status.is_none_or(|own| own == declined::STATUS) {
+        if self.has_all_messages && self.status.is_none_or(|own| own == left_out::STATUS) {
             let flow_width = self.flows.as_ref().map_or(0, FlowColumns::width);
-            for line in self.declined.next_lines().await? {
+            for line in left_out::next_lines(&mut self.left_out, self.status.is_some()).await? {
                 let cells = self.columns.arrange(Vec::new());
                 let last = vec![String::new(); self.outcomes.last_header.len() + flow_width];
                 self.csv.write(line.into_iter().chain(cells).chain(last))?;

@@ -80,7 +80,7 @@ impl Import {
         self.left_out_cells.clear();
         let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),
-            Err(_) if read.source.is_left_out => {
+            Err(_) if read.source.left_out.is_some() => {
                 self.left_out_cells = read.source.cells;
                 return None;
             }

@@ -20,7 +20,7 @@ use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::{BatchPhase, BatchState, PauseRule};
+use zajil_contract::words::{BatchPhase, BatchState};
 
 use super::drafts::Shelf;
 use super::rules;

@@ -5,9 +5,10 @@ mod unseen;
 
 use askama::Template;
 use zajil_client::Client;
+use zajil_contract::batches::PersonInBatch;
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::media::{GetMediaContent, UploadMedia};
-use zajil_contract::people::{ErasePerson, ExportPerson};
+use zajil_contract::people::{ErasePerson, ExportPerson, GetPerson};
 use zajil_contract::route::encoded;
 use zajil_contract::sends::{MediaRequest, SendMedia, SendMessage, TextRequest};
 
@@ -26,6 +27,7 @@ struct PersonPage<'a> {
     conversation: Conversation<'a>,
     /// Ids and names.
     groups: Vec<(i64, String)>,
+    campaign: Option<PersonInBatch>,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
@@ -36,10 +38,16 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         let all = visit.get(ListContactGroups::call()).await?;
         groups.extend(ids.iter().map(|id| (*id, group_name(id, &all))));
     }
+    let mut campaign = None;
+    if let Some(id) = visit.form.optional("batch_id").filter(|_| !visit.is_poll()) {
+        let call = GetPerson::call(&visit.id).batch_id(id);
+        campaign = visit.get(call.per_page(1)).await?.batch;
+    }
     visit.render(&PersonPage {
         visit,
         conversation,
         groups,
+        campaign,
     })
 }
 

@@ -30,7 +30,7 @@ pub enum Source {
     Retry,
 }
 
-/// The waiting rows of a draft that came from its lists.
+/// The rows of a draft that came from its lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kept {
     pub batch: BatchId,
@@ -80,7 +80,7 @@ pub struct Bookmark {
     pub source: usize,
     /// The number of the next row of a batch, or the id of the last contact of a group.
     pub position: u64,
-    /// Rows that were read from all sources.
+    /// Rows that were read from all sources but the kept rows.
     pub rows: u64,
 }
 

@@ -39,7 +39,7 @@ pub struct Progress {
     /// Those of `accepted` whose message was skipped, because a later block said no for its person.
     #[serde(default)]
     pub withdrawn: u64,
-    /// Those of `rows_received` that were given to [renewed](super::check::ValueCheck::Renew) rows.
+    /// Those of `rows_received` that were given to rows that version 0.8 has renewed.
     /// Stored from format 8 on.
     #[serde(default)]
     pub renewed: u64,
@@ -53,6 +53,26 @@ pub struct Progress {
     pub bookmark: Option<Bookmark>,
     #[serde(default, skip_serializing_if = "UsedLanguages::is_empty")]
     pub languages: UsedLanguages,
+}
+
+crate::listed_enum! {
+    /// Why a row without errors became no message.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum LeftOut {
+        Duplicate => "duplicate",
+        Excluded => "excluded",
+        NotInFilter => "not_in_filter",
+        NoConsent => "no_consent",
+        NeverAsked => "never_asked",
+        OptedOut => "opted_out",
+    }
+}
+
+impl LeftOut {
+    pub const fn counts_as_suppressed(self) -> bool {
+        !matches!(self, Self::Duplicate | Self::Excluded)
+    }
 }
 
 impl Progress {
@@ -71,6 +91,23 @@ impl Progress {
     /// Returns the rows that lack consent, whichever row of their person says so.
     pub const fn no_consent(&self) -> u64 {
         self.without_consent + self.overruled + self.withdrawn
+    }
+
+    pub const fn leave_out(&mut self, why: LeftOut, is_from_list: bool) {
+        self.suppressed += why.counts_as_suppressed() as u64;
+        match why {
+            LeftOut::Duplicate => self.duplicates += 1,
+            LeftOut::Excluded => {
+                self.excluded += 1;
+                self.has_excluded_list |= is_from_list;
+            }
+            LeftOut::NotInFilter => {
+                self.not_in_filter += 1;
+                self.has_filtered_list |= is_from_list;
+            }
+            LeftOut::NoConsent | LeftOut::NeverAsked => self.without_consent += 1,
+            LeftOut::OptedOut => {}
+        }
     }
 
     pub const fn overrule(&mut self) {

@@ -1,19 +1,28 @@
 //! Reads the rows that a replacement takes from the batch that it replaces, with their columns.
 //! The rows of contacts get the values that those contacts have now.
+//!
+//! Refused and left-out rows are taken too, and all keep their order and their lines. So the new
+//! batch has the same counts and downloads, and its reports need not look at the old one.
 
-use zajil_model::batch::audience::{AudienceMode, SourceKind};
+use std::collections::VecDeque;
+
+use zajil_model::batch::LeftOut;
+use zajil_model::batch::audience::AudienceMode;
 use zajil_model::batch::order::Kept;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Payload;
+use zajil_model::message::lifecycle::{MessageState, Status};
+use zajil_model::message::refusal::Reason;
+use zajil_model::time::Timestamp;
+use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
 use crate::audience::contacts::ContactHeader;
-use crate::audience::copied;
-use crate::list_order::Cursor;
+use crate::list_order::{Cursor, row_of};
 use crate::wording::Filler;
 use crate::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, CellReader, Cells, Gaps, ListOrder,
-    NewRow, UploadRow, Wording,
+    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, CellReader, Cells, Gaps, LeftOutRow,
+    LeftOutRows, ListOrder, NewRow, RefusedRow, RowErrors, RowSource, UploadRow, Wording,
 };
 
 #[derive(Debug)]
@@ -22,6 +31,9 @@ pub(crate) struct KeptRows {
     account: AccountId,
     batch: BatchId,
     messages: ListOrder,
+    /// Is read, but comes after some of the `others`.
+    next_message: Option<MessageRecord>,
+    others: OtherRows,
     pub(crate) cursor: Cursor,
     /// `None` if the rows of contacts keep their values.
     header: Option<ContactHeader>,
@@ -30,6 +42,17 @@ pub(crate) struct KeptRows {
     wording: Wording,
     defaults: Cells,
     keeps_groups: bool,
+}
+
+/// The rows that are no messages.
+#[derive(Debug)]
+struct OtherRows {
+    created_at: Timestamp,
+    unread: LeftOutRows,
+    left_out: VecDeque<LeftOutRow>,
+    refused: VecDeque<RefusedRow>,
+    last_refused: Option<u64>,
+    has_all_refused: bool,
 }
 
 impl Batches {
@@ -51,6 +74,15 @@ impl Batches {
             header: (new.rules.audience_mode != AudienceMode::Fixed).then_some(header),
             cells: self.cells(old).await?,
             messages: self.in_list_order(old),
+            next_message: None,
+            others: OtherRows {
+                created_at: old.life().created_at,
+                unread: self.left_out_rows(old, 0).await?,
+                left_out: VecDeque::new(),
+                refused: VecDeque::new(),
+                last_refused: None,
+                has_all_refused: false,
+            },
             wording: Wording::parse(&old.text),
             defaults: old.text.variables.clone(),
             keeps_groups: kept.with_groups,
@@ -65,17 +97,42 @@ impl KeptRows {
     ) -> Result<Vec<UploadRow>, BatchError> {
         let (mut block, mut bytes) = (Vec::new(), 0);
         let mut filler = Filler::new(&self.wording, &self.defaults);
-        while block.len() < BLOCK_ROWS
-            && bytes < BLOCK_BYTES
-            && let Some(record) = self.messages.next().await?
-        {
-            if !self.cursor.pass(&record) {
+        // The rows of an attempt are chosen again, whatever their original came from.
+        let is_kept = |source: &RowSource| {
+            !source.is_from_audience() || (source.is_from_group() && self.keeps_groups)
+        };
+        while block.len() < BLOCK_ROWS && bytes < BLOCK_BYTES {
+            if self.next_message.is_none() {
+                self.next_message = self.messages.next().await?;
+            }
+            let next = self.next_message.as_ref();
+            let end = next.map_or(u64::MAX, |record| row_of(record).map_or(0, u64::from));
+            let others = &mut self.others;
+            others.read(&self.batches, self.account, self.batch).await?;
+            if let Some((number, row)) = others.take_before(end) {
+                if self.cursor.pass_row(number) && is_kept(&row.source) {
+                    block.push(row);
+                }
                 continue;
             }
-            let (message, from) = (record.message(), record.message().copied_from);
-            let is_kept = from.is_none_or(|kind| kind == SourceKind::Group && self.keeps_groups);
-            // The rows of an attempt are chosen again, whatever their original came from.
-            if !is_kept || message.copy_of.is_some() || record.state.status.is_settled() {
+            let Some(record) = self.next_message.take() else {
+                break;
+            };
+            let message = record.message();
+            let mut source = RowSource {
+                line: message.line(),
+                origin_at: Some(record.stored_since()),
+                copied_from: message.copied_from,
+                copy_of: message.copy_of,
+                ..RowSource::default()
+            };
+            if !self.cursor.pass(&record) || !is_kept(&source) {
+                continue;
+            }
+            if record.state.status.is_settled() {
+                source.left_out = Some((why_ended(&record.state), Some(message.recipient.clone())));
+                let row = Err(RowErrors::new());
+                block.push(UploadRow { row, source });
                 continue;
             }
             let cells = self.cells.take(message).await?;
@@ -98,7 +155,8 @@ impl KeptRows {
                 .iter()
                 .map(|(name, text)| name.len() + text.len());
             bytes += message.size_bytes() + sizes.sum::<usize>();
-            block.push(copied(row, record.stored_since(), from));
+            let row = Ok(row);
+            block.push(UploadRow { row, source });
         }
         self.renew(&mut block).await?;
         Ok(block)
@@ -124,6 +182,59 @@ impl KeptRows {
             }
         }
         Ok(())
+    }
+}
+
+impl OtherRows {
+    /// Afterwards, the next row of each kind is known.
+    async fn read(
+        &mut self,
+        batches: &Batches,
+        account: AccountId,
+        batch: BatchId,
+    ) -> Result<(), BatchError> {
+        while self.left_out.is_empty()
+            && let Some(rows) = self.unread.next_page().await?
+        {
+            self.left_out = rows.into();
+        }
+        if self.refused.is_empty() && !self.has_all_refused {
+            let rows = batches.refused(account, batch, self.last_refused, BLOCK_ROWS);
+            self.refused = rows.await?.into();
+            self.last_refused = self.refused.back().map(|refused| refused.row);
+            self.has_all_refused = self.refused.is_empty();
+        }
+        Ok(())
+    }
+
+    /// Returns the next row with its number, if that is below `end`.
+    fn take_before(&mut self, end: u64) -> Option<(u64, UploadRow)> {
+        let first = self
+            .left_out
+            .front()
+            .map_or(end, |row| row.position.min(end));
+        let (number, errors, mut source) =
+            if let Some(refused) = self.refused.pop_front_if(|refused| refused.row < first) {
+                (refused.row, refused.errors, refused.source)
+            } else {
+                let row = self.left_out.pop_front_if(|row| row.position < end)?;
+                (row.position, RowErrors::new(), row.into_source())
+            };
+        // An erasure must still hide the row, although the new batch may be created after it.
+        source.origin_at.get_or_insert(self.created_at);
+        let row = Err(errors);
+        Some((number, UploadRow { row, source }))
+    }
+}
+
+/// Returns the reason for a row whose message has ended before the start. Whoever cancels such a
+/// message excludes its person.
+fn why_ended(state: &MessageState) -> LeftOut {
+    match state.failure.map(|failure| failure.reason) {
+        Some(Reason::NoConsent) => LeftOut::NoConsent,
+        Some(Reason::NotInFilter) => LeftOut::NotInFilter,
+        _ if state.status == Status::Suppressed => LeftOut::OptedOut,
+        _ => LeftOut::Excluded,
     }
 }
 

@@ -42,7 +42,7 @@ impl LocalUpload {
             let is_first_no = taken.is_none_or(|taken| taken.declined.first_row(person).is_none());
             let of_key = |key| self.cache.index.messages.range((key, 0)..=(key, u64::MAX));
             for (_, (instance, id)) in person.consent_keys().into_iter().flat_map(of_key) {
-                if let Ok(at) = rows.binary_search_by_key(&Some(*number), |row| row.row) {
+                if let Ok(at) = rows.binary_search_by_key(number, |row| row.row) {
                     rows[at].has_message = true;
                 }
                 if is_first_no {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::time::Timestamp;
 
+use crate::batches::PersonInBatch;
 use crate::contacts::Contact;
 use crate::inbound::Inbound;
 use crate::instances::InstanceName;
@@ -53,6 +54,9 @@ pub struct PersonDetail {
     /// Groups of their contact. An API key gets them only with `manage_contacts`.
     #[serde(default)]
     pub group_ids: Vec<i64>,
+    /// Only with `batch_id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<PersonInBatch>,
 }
 
 /// The time in which a number may answer a person.

@@ -2,6 +2,7 @@
 
 use zajil_model::access::Permission;
 use zajil_model::access::Role::{Admin, Viewer};
+use zajil_model::id::BatchId;
 use zajil_model::people::phone::Country;
 
 use super::{Erasure, PersonDetail, PersonExport};
@@ -24,6 +25,8 @@ routes! {
             cursor: String = (about::CURSOR),
             by_sending: bool = "Orders messages by the time of sending, and leaves out the rows of \
                 campaigns that never started. A page may then be short or empty",
+            batch_id: BatchId = "Adds `batch`, which says why this campaign leaves the person out. \
+                An API key also needs `manage_contacts`",
         ],
         returns: PersonDetail,
         reference: "People" [200 = "The person, with a page of their messages."],

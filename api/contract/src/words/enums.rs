@@ -74,6 +74,10 @@ words! {
     /// How much of its settings or history a linked phone has given.
     FirstSyncState: pairing::SyncState { Waiting, Failing, Done, Lost, Unknown }
     HoldScope: hold::HoldScope { Account, Instance, Recipient, Template, FirstContacts, Marketing }
+    /// Why a row without errors became no message.
+    LeftOutReason: batch::LeftOut {
+        Duplicate, Excluded, NotInFilter, NoConsent, NeverAsked, OptedOut,
+    }
     MessagePriority: message::Lane { High, Normal, Bulk }
     /// What happens when the outcome of a send is unknown.
     OnAmbiguous: message::OnAmbiguous { Unknown, Resend }
@@ -238,6 +242,8 @@ words! {
         Paused = "paused", AwaitsHistory = "awaits_history", OtherNumber = "other_number",
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
         AudienceCheck = "audience_check", ClockJump = "clock_jump",
+        RecipientsMissing = "recipients_missing", ValuesInvalid = "values_invalid",
+        ContactsUnread = "contacts_unread",
         DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
         Node = "node", Retry = "retry", CallbackRepeats = "callback_repeats",
     }

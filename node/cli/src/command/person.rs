@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use zajil_contract::batches::PersonInBatch;
 use zajil_contract::opt_outs::Suppression;
 use zajil_contract::page::MAX_PER_PAGE;
 use zajil_contract::people::{
@@ -13,10 +14,11 @@ use zajil_contract::people::{
 };
 use zajil_contract::route::Call;
 use zajil_contract::time::ApiTime;
+use zajil_contract::words::FailureReason;
 use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
-use super::{SharedArgs, at_least_one, connect_with_key, examples};
+use super::{SharedArgs, at_least_one, connect_with_key, examples, lookup};
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, columns, shown, shown_time};
@@ -57,7 +59,10 @@ const ERASED: &[Column<Erasure>] = columns! { |erasure|
 pub enum PersonAction {
     /// Show a person's opt-outs, open 24-hour windows and latest messages. The messages are listed
     /// oldest first.
-    #[command(after_help = examples(&["zajil person show +966501234567"]))]
+    #[command(after_help = examples(&[
+        "zajil person show +966501234567",
+        "zajil person show +966501234567 --campaign guests",
+    ]))]
     Show {
         /// The person.
         #[command(flatten)]
@@ -65,6 +70,10 @@ pub enum PersonAction {
         /// Maximum number of messages.
         #[arg(long, default_value_t = 50, value_parser = at_least_one())]
         limit: u32,
+        /// Name or id of a campaign. Also show why that campaign has left the person out, and which
+        /// of its conditions their contact fails now.
+        #[arg(long)]
+        campaign: Option<String>,
     },
     /// Export all data that the account has about a person, as JSON.
     #[command(after_help = examples(&["zajil person export +966501234567 sara.json"]))]
@@ -105,8 +114,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
         args.target.json,
     );
     match args.action {
-        PersonAction::Show { person, limit } => {
-            let call = GetPerson::call(person.address).country(person.country);
+        PersonAction::Show {
+            person,
+            limit,
+            campaign,
+        } => {
+            let mut call = GetPerson::call(person.address).country(person.country);
+            if let Some(named) = campaign {
+                call = call.batch_id(lookup::campaign(&client, &named).await?.first);
+            }
             let (person, value) = read(&client, call, limit as usize).await?;
             output::print_either(&value, &describe(person), json)?;
         }
@@ -212,16 +228,40 @@ fn describe(person: PersonDetail) -> String {
     let moved = person.moved_to.as_ref();
     let moved = moved.map_or_default(|new| format!("moved to   {}\n", shown(new)));
     let windows = joined(person.windows.iter().map(window).collect());
+    let campaign = person.batch.as_ref().map_or_default(describe_campaign);
     let messages = match &oldest_first(person.messages)[..] {
         [] => "no messages\n".to_owned(),
         messages => output::table(messages, MESSAGE_COLUMNS),
     };
     format!(
-        "addresses  {}\n{moved}opted out  {}\nwindow     {}\n{capped}\n{messages}",
+        "addresses  {}\n{moved}opted out  {}\nwindow     {}\n{capped}{campaign}\n{messages}",
         shown(&person.addresses),
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),
     )
+}
+
+fn describe_campaign(batch: &PersonInBatch) -> String {
+    let mut text = format!("campaign   {}\n", shown(&batch.name));
+    for row in &batch.left_out {
+        text += &format!(
+            "left out   line {}: {}\n",
+            shown(&row.line),
+            shown(&row.reason)
+        );
+    }
+    let verdict = match &batch.reason {
+        _ if !batch.takes_contacts => return text,
+        None => "belongs to the campaign now".to_owned(),
+        Some(FailureReason::ContactDeleted) => "does not exist".to_owned(),
+        Some(FailureReason::LeftGroup) => "is in none of the campaign's groups".to_owned(),
+        Some(FailureReason::Excluded) => "is excluded".to_owned(),
+        Some(FailureReason::NoConsent) => "has not agreed to these messages".to_owned(),
+        Some(FailureReason::NotInFilter) => format!("fails {}", shown(&batch.unmet_conditions)),
+        Some(FailureReason::InvalidValues) => "has a value that the message cannot use".to_owned(),
+        Some(other) => shown(other),
+    };
+    format!("{text}contact    {verdict}\n")
 }
 
 /// The API returns the newest message first.
@@ -275,6 +315,19 @@ mod tests {
         assert!(shown.starts_with(head), "{shown}");
         assert!(shown.contains("\nwindow     closed\n"), "{shown}");
         assert!(shown.find("Hello").unwrap() < shown.find("\\u{1b}[31mSTOP\\n").unwrap());
+    }
+
+    #[test]
+    fn campaign_names_the_line_and_the_failed_condition() {
+        let batch = sample(json!({
+            "batch_id": 7, "name": "Dues", "left_out": [{ "line": 4, "reason": "duplicate" }],
+            "takes_contacts": true, "reason": "not_in_filter", "unmet_conditions": ["Due>0"],
+        }));
+
+        assert_eq!(
+            describe_campaign(&batch),
+            "campaign   Dues\nleft out   line 4: duplicate\ncontact    fails Due>0\n"
+        );
     }
 
     #[test]

@@ -86,6 +86,14 @@ async fn review_and_page_count_the_same_skipped_rows() -> Result<()> {
             ["4", "1", ""]
         );
     }
+    let opted_out = format!("{campaign}/left-out?reason=opted_out");
+    assert_has(&user.get(&campaign).await.text(), &opted_out);
+    let listed = user.get(&opted_out).await.text();
+    assert_eq!(listed.matches("?batch_id=").count(), 1);
+    let id = campaign.rsplit('/').next().unwrap_or_default();
+    let person = format!("/console/people/%2B966501110002?batch_id={id}");
+    assert_has(&listed, &person);
+    assert_has(&user.get(&person).await.text(), "Line 3: Already opted out");
     Ok(())
 }
 

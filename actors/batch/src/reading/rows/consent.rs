@@ -1,8 +1,9 @@
 //! Passes the rows of a list to [`judge`], and notes its verdicts in their sources.
 
 use zajil_lists::RowContent;
+use zajil_model::batch::LeftOut;
 use zajil_model::contacts::column::consent::{
-    Answers, ImportTag, Judgement, Row, RowDecision, Wanted, judge, obeyed_reading,
+    Answers, ImportTag, Judgement, Reason, Row, RowDecision, Wanted, judge, obeyed_reading,
 };
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
@@ -59,8 +60,13 @@ impl RowReader {
         if let Some((imported, person)) = self.imported.as_mut().zip(recipient) {
             imported.note(person, &judgement);
         }
-        source.is_not_in_filter = !is_in_filter;
-        source.is_left_out = matches!(judgement.verdict, RowDecision::Skip(_));
+        let why = match judgement.verdict {
+            RowDecision::Skip(Reason::NotInFilter) => Some(LeftOut::NotInFilter),
+            RowDecision::Skip(Reason::NeverAsked(_)) => Some(LeftOut::NeverAsked),
+            RowDecision::Skip(_) => Some(LeftOut::NoConsent),
+            RowDecision::Send | RowDecision::Reject(_) => None,
+        };
+        source.left_out = why.map(|why| (why, recipient.cloned()));
         source.says_no = judgement
             .no
             .and_then(|scope| Some((recipient?.clone(), scope)));

@@ -11,7 +11,6 @@ use crate::result::BenchResult;
 mod accept;
 mod backlog;
 mod campaign;
-mod changed_values;
 mod console;
 mod contacts;
 mod cql;
@@ -96,11 +95,6 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(send::run(run)),
     },
     Benchmark {
-        name: "changed_values",
-        what: "from the start to the first message of 200,000, with and without changed contacts",
-        run: |run| Box::pin(changed_values::run(run)),
-    },
-    Benchmark {
         name: "campaign",
         what: "templates at 1,000 a second, from the upload until read, beside a bare sender",
         run: |run| Box::pin(campaign::one_number(run)),
@@ -114,6 +108,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "campaign_webhook",
         what: "`campaign` with a webhook, without, and a bare sender that posts each event",
         run: |run| Box::pin(campaign::webhook(run)),
+    },
+    Benchmark {
+        name: "campaign_contacts",
+        what: "`campaign` to contacts, with and without changes, beside a file with their cells",
+        run: |run| Box::pin(campaign::contacts::run(run)),
     },
     Benchmark {
         name: "campaign_rate",
@@ -157,6 +156,11 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_cost",
         what: "a message on three nodes, beside the embedded store and the previous version",
         run: |run| Box::pin(cql::many_numbers::cost::run(run)),
+    },
+    Benchmark {
+        name: "cql_audience",
+        what: "CQL requests for a message to a contact and for a reminder, beside one from a file",
+        run: |run| Box::pin(cql::many_numbers::audience::run(run)),
     },
     Benchmark {
         name: "cql_scale",
@@ -214,15 +218,15 @@ pub(crate) struct BenchOptions {
     /// Zajil is.
     #[arg(long)]
     quick: bool,
-    /// Number of rows or messages in `backlog`, `restart`, `contacts`, `send`, `changed_values`,
-    /// `memory`, `report`, `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
+    /// Number of rows or messages in `backlog`, `restart`, `contacts`, `send`, `memory`,
+    /// `report`, `cql_campaign`, `cql_limits`, `cql_keys`, `cql_contacts` and `cql_import`.
     /// In `cql_scale`, it is the number of messages for each node.
     #[arg(long)]
     rows: Option<u32>,
     /// Number of instances in `report`, `campaign_rate` and the benchmarks whose names begin with `cql_`.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     numbers: Option<u32>,
-    /// Number of rounds in `cql_cost`, `cql_scale`, `failover` and `handoff`.
+    /// Number of rounds in `campaign_contacts`, `cql_cost`, `cql_scale`, `failover` and `handoff`.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.

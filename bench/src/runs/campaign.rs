@@ -19,6 +19,7 @@ use crate::receivers::Receivers;
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
+pub(super) mod contacts;
 mod floor;
 pub(super) mod highest_rate;
 

@@ -200,7 +200,7 @@ fn shuffled(row: u32) -> u32 {
 }
 
 /// Returns the requests for some rows. `path` gets the first row of each.
-fn lists(rows: Range<u32>, more_orders: u32, path: &dyn Fn(u32) -> String) -> Vec<Post> {
+pub(super) fn lists(rows: Range<u32>, more_orders: u32, path: &dyn Fn(u32) -> String) -> Vec<Post> {
     let end = rows.end;
     let request = |first| {
         let rows = first..end.min(first + ROWS_PER_REQUEST);

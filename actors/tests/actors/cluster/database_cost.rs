@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
-use zajil_actors::batch::{BLOCK_ROWS, ChosenTemplate};
+use zajil_actors::batch::{BLOCK_ROWS, ChosenTemplate, NewBatch};
 use zajil_actors::directory::NewInstance;
 use zajil_actors::engine::{Engine, EnginePorts, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
@@ -32,6 +32,7 @@ use counting_store::CountingStore;
 
 mod bill;
 mod channel;
+mod contacts;
 mod counting_store;
 
 /// The share of one node. Four of ten nodes have seven groups, and the others have six.
@@ -60,7 +61,7 @@ async fn slow_numbers_share_their_database_requests() {
     let (store, channel) = (CountingStore::start(), Channel::new());
     let engine = start_node(store.clone(), &channel).await;
     let account = engine.directory().create_account("Acme").await.unwrap().id;
-    let numbers = create_numbers(&engine, account).await;
+    let numbers = create_numbers(&engine, account, NUMBERS).await;
     channel.post_to(&engine, &numbers);
     let (batches, mut campaigns) = (engine.batches(), Vec::new());
     for numbers in numbers.chunks(MAX_INSTANCES) {
@@ -150,10 +151,10 @@ async fn start_node(store: Arc<CountingStore>, channel: &Channel) -> Engine {
 }
 
 /// Creates numbers with Meta's usual rate limit in the first [`GROUPS`] groups.
-async fn create_numbers(engine: &Engine, account: AccountId) -> Vec<Arc<Instance>> {
+async fn create_numbers(engine: &Engine, account: AccountId, count: usize) -> Vec<Arc<Instance>> {
     let is_own = |id: InstanceId| ShardGroup::of(id.shard()).number() < GROUPS;
     let mut numbers = Vec::new();
-    while numbers.len() < NUMBERS {
+    while numbers.len() < count {
         // The group follows from the id, and the id from the time.
         sleep(Duration::from_millis(1)).await;
         let now = Tick::at(engine.clock().now());
@@ -175,11 +176,17 @@ async fn create_numbers(engine: &Engine, account: AccountId) -> Vec<Arc<Instance
 }
 
 async fn create_campaign(engine: &Engine, numbers: &[Arc<Instance>]) -> BatchId {
-    let mut new = new_batch(numbers);
+    let mut new = offer(numbers);
     new.rules.rate = Some(BatchRate {
         count: RATE / CAMPAIGNS as f64,
         per: Per::Second,
     });
+    let created = engine.batches().create(numbers[0].account, new).await;
+    created.unwrap().record.id
+}
+
+fn offer(numbers: &[Arc<Instance>]) -> NewBatch {
+    let mut new = new_batch(numbers);
     new.text.content.clear();
     new.text.channel_template = Some(Box::new(ChosenTemplate {
         template: ChannelTemplate {
@@ -196,6 +203,5 @@ async fn create_campaign(engine: &Engine, numbers: &[Arc<Instance>]) -> BatchId 
         languages: None,
         review: Default::default(),
     }));
-    let created = engine.batches().create(numbers[0].account, new).await;
-    created.unwrap().record.id
+    new
 }

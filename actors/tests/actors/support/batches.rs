@@ -6,7 +6,7 @@ use std::time::Duration;
 use zajil_actors::batch::{
     BatchRecord, BatchText, BatchView, Batches, Duplicates, NewBatch, NewRow, RowErrors,
 };
-use zajil_actors::contacts::Contacts;
+use zajil_actors::contacts::{Contacts, Mode};
 use zajil_actors::engine::dispatch::PlaceOrder;
 use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
@@ -17,6 +17,7 @@ use zajil_model::batch::order::Order;
 use zajil_model::cluster::lease::NodeId;
 use zajil_model::contacts::NewContact;
 use zajil_model::contacts::column::Columns;
+use zajil_model::contacts::import::ImportOptions;
 use zajil_model::id::{AccountId, BatchId, ContactId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
@@ -101,6 +102,26 @@ pub(crate) async fn club(
         ..Audience::default()
     };
     (ids, audience)
+}
+
+/// Imports many contacts with two columns into group 5, and returns the audience of that group.
+pub(crate) async fn import_club(contacts: &Contacts, account: AccountId, members: u64) -> Audience {
+    let member = |n| NewContact {
+        phone: super::phone(&format!("+96650{n:07}")),
+        name: Some(format!("Member {n}")),
+        label: None,
+        columns: Columns::from_iter([("City", "Abha"), ("Due", "100")]),
+        group_id: Some(5),
+    };
+    let mut import = contacts.import_rows(account, ImportOptions::default(), Mode::Store);
+    for from in (0..members).step_by(1_000) {
+        let rows = (from..members.min(from + 1_000)).map(|n| member(n).into());
+        import.import(rows.collect()).await.unwrap();
+    }
+    Audience {
+        groups: vec![5],
+        ..Audience::default()
+    }
 }
 
 /// Creates a batch that this node owns.

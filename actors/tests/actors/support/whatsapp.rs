@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::fault::CallbackNeed;
 use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::message::Payload;
 use zajil_model::message::advice::{Advice, Resend};
 use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::message::wa_id::WaId;
@@ -47,6 +48,7 @@ pub(crate) struct Frame {
     pub(crate) recipient: Phone,
     pub(crate) at: Mono,
     pub(crate) text: String,
+    pub(crate) payload: Payload,
     pub(crate) node: u64,
 }
 
@@ -232,6 +234,7 @@ impl WhatsApp {
             recipient: message.message().recipient.phone().unwrap(),
             at: self.clock.mono(),
             text: message.message().payload.headline().to_owned(),
+            payload: message.message().payload.clone(),
             node: self.node,
         }
     }

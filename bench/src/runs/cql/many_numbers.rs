@@ -24,6 +24,7 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 use crate::server::Server;
 
+pub(in crate::runs) mod audience;
 pub(in crate::runs) mod contacts;
 pub(in crate::runs) mod cost;
 pub(in crate::runs) mod import;

@@ -1,109 +1,291 @@
-//! A week with nobody at the desk, in which the amounts change every night.
+//! A week of daily reminders, while contacts change all day and an import runs every night.
+//!
+//! Each day has one [`Incident`] in the middle of its campaign. The [`Ledger`] then compares every
+//! message with its contact. The wall clock jumps over the hours in which nothing is sent.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use rand::rngs::SmallRng;
+use rand::{RngExt as _, SeedableRng as _};
+use serde_json::json;
 use tokio::time::sleep;
+use zajil_actors::engine::dispatch::ReportEvents;
+use zajil_model::batch::BatchState;
+use zajil_model::id::BatchId;
+use zajil_model::instance::hold::{Hold, HoldScope};
+use zajil_model::message::refusal::{Failure, Reason, Refusal};
 use zajil_model::time::{Clock as _, Timestamp};
+use zajil_transport::{SessionEvent, TransportEvent};
 
-use super::shop::{Shop, opens_soon, reminder};
-use crate::support::people::{person, report, written};
-use crate::support::phone;
+use super::shop::Shop;
+use crate::campaigns::rules::per_minute;
+use crate::support::run_case;
+use crate::support::whatsapp::DECLINED;
+use ledger::{Campaign, Ledger};
 
-const CUSTOMERS: usize = 12;
+mod changes;
+mod ledger;
 
-/// The customers who write STOP on day 2, are erased on day 3, and change to English on day 4.
-const STOPS: usize = 2;
-const ERASED: usize = 3;
-const ENGLISH: usize = 4;
+/// A campaign lasts longer than the minute for which a verdict may be used.
+const CAMPAIGN_SECONDS: u32 = 100;
 
-/// This customer pays a part each morning, after the start and before the sending hours.
-const EARLY_PAYER: usize = 1;
+const HOUR: Duration = Duration::from_hours(1);
 
-/// From customer 6 on, one pays everything each night. Customer 0 never changes.
-const fn due(day: usize, customer: usize) -> usize {
-    match customer {
-        0 => 100,
-        _ if customer > 5 && customer <= 5 + day => 0,
-        _ => 100 * day + customer,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Incident {
+    /// The channel declines a third of the messages, and the next day retries them.
+    Declines,
+    /// The channel holds the number for three hours, and an import runs meanwhile.
+    Hold,
+    /// The group is cleared, and filled again in three steps after more than a minute.
+    Refill,
+    OwnerOfNumberDies,
+    OwnerOfCampaignDies,
+    /// Both happen: the node dies while the group is empty.
+    DeathDuringRefill,
+}
+
+const DAYS: [Incident; 7] = [
+    Incident::Declines,
+    Incident::OwnerOfNumberDies,
+    Incident::Hold,
+    Incident::Refill,
+    Incident::OwnerOfCampaignDies,
+    Incident::DeathDuringRefill,
+    Incident::OwnerOfNumberDies,
+];
+
+struct Week {
+    shop: Shop,
+    ledger: Ledger,
+    random: SmallRng,
+    customers: usize,
+    /// Seconds that the wall clock has jumped.
+    ahead: i64,
+}
+
+#[test]
+fn one_node_obeys_its_contacts_for_a_week() {
+    run_case(Week::pass(false, 40, 1));
+}
+
+#[test]
+fn three_nodes_obey_their_contacts_for_a_week() {
+    run_case(Week::pass(true, 40, 2));
+}
+
+#[test]
+#[ignore = "long form: twenty random weeks, with more rows than the brake samples"]
+#[expect(clippy::disallowed_methods, reason = "it configures a test run")]
+fn random_weeks_obey_their_contacts() {
+    let given = std::env::var("ZAJIL_TEST_SEED").map(|seed| seed.parse().unwrap());
+    let first: u64 = given.unwrap_or_else(|_| rand::make_rng::<SmallRng>().random::<u32>().into());
+    for seed in first..first + 20 {
+        println!("ZAJIL_TEST_SEED={seed}");
+        run_case(Week::pass(seed % 2 == 0, 300, seed));
     }
 }
 
-fn number(customer: usize) -> String {
-    format!("+96650{customer:07}")
-}
-
-async fn pass_week(is_cluster: bool) {
-    let mut shop = Shop::open(is_cluster, CUSTOMERS as u64).await;
-    let first_morning = Timestamp::from_seconds(1_800_000_000);
-    let morning = |day: usize| first_morning + Duration::from_hours(24 * day as u64);
-    let mut reminders = Vec::new();
-    for day in 1..=7 {
-        let scheduled = shop.reminder(|new| {
-            (new.start_at, new.rules.hours) = (Some(morning(day)), Some(opens_soon()));
-            new.rules.end_at = Some(morning(day) + Duration::from_hours(1));
-        });
-        reminders.push((day, scheduled.await));
-    }
-
-    let mut ahead = 0;
-    for (day, id) in reminders {
-        ahead += (morning(day).as_seconds() - 10) - shop.clock.now().as_seconds();
-        shop.clock.set_ahead_by(ahead);
-        pass_night(&shop, day).await;
-        shop.slow_down(Duration::from_millis(100));
-        while shop.record(id).await.life().started_at.is_none() {
-            sleep(Duration::from_millis(20)).await;
+impl Week {
+    async fn pass(is_cluster: bool, customers: usize, seed: u64) {
+        let shop = Shop::open(is_cluster, customers as u64).await;
+        let script = json!({ "idempotent": false });
+        shop.nodes.whatsapp().set_script(script);
+        let mut week = Self {
+            ledger: Ledger::new(customers, shop.clock.now()),
+            random: SmallRng::seed_from_u64(seed),
+            shop,
+            customers,
+            ahead: 0,
+        };
+        let (first_morning, mut campaigns) = (week.now(), Vec::new());
+        for (day, incident) in (1..).zip(DAYS) {
+            let morning = first_morning + 24 * day * HOUR;
+            campaigns.push(week.pass_day(day, morning, incident).await);
+            if day == 2 {
+                campaigns.push(week.pass_retry(&campaigns[0]).await);
+            }
         }
-        sleep(Duration::from_millis(70 * day as u64)).await;
-        shop.crash(id, day % 2 == 0).await;
-        shop.slow_down(Duration::ZERO);
-        sleep((morning(day) + Duration::from_secs(100)).since(shop.clock.now())).await;
-        shop.set(EARLY_PAYER, &[("Due", "7")]).await;
+        for campaign in &campaigns {
+            week.ledger.check_shown(&week.shop, campaign.id).await;
+        }
+        week.ledger.check_totals();
+    }
 
-        let is_gone =
-            |customer| (customer == STOPS && day >= 2) || (customer == ERASED && day >= 3);
-        let debtors =
-            (0..CUSTOMERS).filter(|customer| due(day, *customer) > 0 && !is_gone(*customer));
-        let expected = debtors.map(|customer| match customer {
-            EARLY_PAYER => reminder(customer, "ar", 7),
-            ENGLISH if day >= 4 => reminder(customer, "en", due(day, customer)),
-            _ => reminder(customer, "ar", due(day, customer)),
+    /// The campaign is made in the evening, before the import, and starts in the morning.
+    async fn pass_day(&mut self, day: u32, morning: Timestamp, incident: Incident) -> Campaign {
+        println!("day {day}: {incident:?}");
+        let rate = 60.0 * self.customers as f64 / f64::from(CAMPAIGN_SECONDS);
+        let scheduled = self.shop.reminder(|new| {
+            (new.start_at, new.rules) = (Some(morning), per_minute(rate));
+            new.rules.retry_declined = incident == Incident::Declines;
         });
-        assert_eq!(shop.sent(id).await, Vec::from_iter(expected), "day {day}");
-    }
-}
+        let (id, people) = (scheduled.await, self.ledger.debtors());
+        self.jump(morning.since(self.now()) - 6 * HOUR);
+        self.pass_night(day).await;
+        self.jump(morning.since(self.now()));
 
-async fn pass_night(shop: &Shop, day: usize) {
-    let engine = shop.nodes.engine();
-    if day == 2 {
-        let stop = written(
-            &person(Some(&number(STOPS)), None),
-            "STOP",
-            shop.clock.now(),
-        );
-        report(engine, &shop.instance, [stop]).await.unwrap();
-    } else if day == 3 {
-        let erased = phone(&number(ERASED)).into();
-        engine
-            .people()
-            .erase(shop.account, &erased, "test", None)
-            .await
-            .unwrap();
-    } else if day == 4 {
-        shop.set(ENGLISH, &[("Language", "en")]).await;
+        let sent = self.ledger.messages();
+        while self.ledger.messages() < sent + self.customers / 10 {
+            assert!(self.now() < morning + HOUR / 10, "it does not start");
+            self.work_for(1).await;
+        }
+        let deaths = self.go_through(incident, id).await;
+        let campaign = self.finish(Campaign { id, people, deaths }).await;
+        if incident == Incident::Declines {
+            self.decline().await;
+        }
+        campaign
     }
-    for customer in (0..CUSTOMERS).filter(|customer| *customer != ERASED || day < 3) {
-        shop.set(customer, &[("Due", &due(day, customer).to_string())])
-            .await;
+
+    /// Returns the number of nodes that have died.
+    async fn go_through(&mut self, incident: Incident, id: BatchId) -> usize {
+        match incident {
+            Incident::Declines => return 0,
+            Incident::Hold => {
+                self.hold_for(3 * HOUR).await;
+                self.jump(HOUR);
+                self.import().await;
+                self.jump(2 * HOUR);
+                return 0;
+            }
+            Incident::Refill => {
+                self.clear_group().await;
+                self.work_for(70).await;
+                self.refill_group().await;
+                return 0;
+            }
+            Incident::OwnerOfNumberDies => self.kill_during_attempt(id, true).await,
+            Incident::OwnerOfCampaignDies => self.kill_during_attempt(id, false).await,
+            Incident::DeathDuringRefill => {
+                self.clear_group().await;
+                self.work_for(5).await;
+                self.shop.crash(id, true).await;
+                self.work_for(20).await;
+                self.refill_group().await;
+            }
+        }
+        1
     }
-}
 
-#[tokio::test(start_paused = true)]
-async fn one_node_sends_each_debtor_the_amount_of_the_day() {
-    pass_week(false).await;
-}
+    /// The retry of the first day's campaign begins a day after the declines.
+    async fn pass_retry(&mut self, first: &Campaign) -> Campaign {
+        self.jump(HOUR);
+        let (account, mut retries) = (self.shop.account, Vec::new());
+        for _ in 0..120 {
+            let view = self.shop.nodes.engine().batches().get(account, first.id);
+            retries = view.await.unwrap().retries;
+            if !retries.is_empty() {
+                break;
+            }
+            self.work_for(1).await;
+        }
+        assert_eq!(retries.len(), 1);
+        let retry = Campaign {
+            id: retries[0],
+            people: self.ledger.declined.clone(),
+            deaths: 1,
+        };
+        let retry = self.finish(retry).await;
+        let rows = self.ledger.check_shown(&self.shop, retry.id).await;
+        assert!(rows > 0, "the retry has sent nothing");
+        retry
+    }
 
-#[tokio::test(start_paused = true)]
-async fn three_nodes_send_each_debtor_the_amount_of_the_day() {
-    pass_week(true).await;
+    /// Waits for the end of a campaign, and checks it.
+    async fn finish(&mut self, campaign: Campaign) -> Campaign {
+        let patience = self.now() + HOUR;
+        while self.shop.record(campaign.id).await.life().state != BatchState::Finished {
+            assert!(
+                self.now() < patience,
+                "{:?}",
+                self.shop.record(campaign.id).await
+            );
+            let sent = self.ledger.messages();
+            self.work_for(10).await;
+            // The last rows wait a quarter of an hour if most of them have left the group.
+            if self.ledger.messages() == sent {
+                self.jump(HOUR / 12);
+            }
+        }
+        self.ledger.note_messages(&self.shop);
+        self.ledger.check(&self.shop, &campaign).await;
+        campaign
+    }
+
+    /// Lets time pass, in which contacts change one by one.
+    async fn work_for(&mut self, seconds: u32) {
+        for _ in 0..seconds {
+            sleep(Duration::from_secs(1)).await;
+            for _ in 0..self.customers.div_ceil(100) {
+                if self.random.random_bool(0.3) {
+                    self.change_one().await;
+                }
+            }
+        }
+        self.ledger.note_messages(&self.shop);
+    }
+
+    /// The node dies just before or after an attempt is stored, or its message has left.
+    async fn kill_during_attempt(&mut self, id: BatchId, owner_of_number: bool) {
+        self.shop.slow_down(Duration::from_millis(100));
+        let attempts = self.shop.faults.attempts().len();
+        for _ in 0..500 {
+            if self.shop.faults.attempts().len() == attempts {
+                sleep(Duration::from_millis(20)).await;
+            }
+        }
+        sleep(Duration::from_millis(self.random.random_range(0..200))).await;
+        self.shop.crash(id, owner_of_number).await;
+        self.shop.slow_down(Duration::ZERO);
+    }
+
+    async fn hold_for(&mut self, time: Duration) {
+        let hold = SessionEvent::Restricted(Hold {
+            scope: HoldScope::Instance,
+            template: None,
+            failure: Failure::of(Reason::Restricted),
+            until: self.now() + time,
+        });
+        self.report(vec![TransportEvent::Session(hold)]).await;
+        self.work_for(1).await;
+        let sent = self.ledger.messages();
+        self.work_for(5).await;
+        assert_eq!(self.ledger.messages(), sent);
+    }
+
+    async fn decline(&mut self) {
+        let (frames, mut people) = (self.shop.nodes.whatsapp().frames(), BTreeSet::new());
+        let events = frames.iter().step_by(3).map(|frame| {
+            people.insert(ledger::customer_of(frame.recipient));
+            TransportEvent::Refused {
+                wa_id: frame.wa_id,
+                refusal: Refusal::Permanent(Reason::NotAllowed),
+                code: DECLINED[0],
+                at: self.now(),
+            }
+        });
+        self.report(events.collect()).await;
+        self.ledger.declined = people;
+        self.work_for(15).await;
+    }
+
+    async fn report(&self, events: Vec<TransportEvent>) {
+        let instance = Arc::clone(&self.shop.instance);
+        let callbacks = self.shop.nodes.engine().callbacks();
+        let stored = callbacks.send_to_owner(ReportEvents { instance, events });
+        stored.await.unwrap();
+    }
+
+    fn jump(&mut self, time: Duration) {
+        self.ledger.note_messages(&self.shop);
+        self.ahead += time.as_secs().cast_signed();
+        self.shop.clock.set_ahead_by(self.ahead);
+    }
+
+    fn now(&self) -> Timestamp {
+        self.shop.clock.now()
+    }
 }

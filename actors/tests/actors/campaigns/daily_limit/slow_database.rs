@@ -20,7 +20,7 @@ use zajil_storage_engines::MemoryStore;
 use super::business::{numbers, people, state_limit};
 use super::{code, like_meta, seconds};
 use crate::campaigns::rules::per_minute;
-use crate::support::batches::rows;
+use crate::support::batches::{copy_audience, import_club, rows};
 use crate::support::faulty_store::FaultyStore;
 use crate::support::run_case;
 use crate::support::test_cluster::TestCluster;
@@ -28,6 +28,12 @@ use crate::support::test_cluster::TestCluster;
 const NUMBERS: usize = 12;
 const SLOW_RATE: f64 = 1.0 / 3.0;
 const RESPONSE_TIME: Duration = Duration::from_millis(200);
+
+#[derive(Clone, Copy)]
+enum Recipients {
+    File(u64),
+    Contacts(u64),
+}
 
 /// A campaign on three nodes.
 struct Campaign {
@@ -41,15 +47,22 @@ struct Campaign {
 impl Campaign {
     /// Returns when all numbers are sending, each at `rate`.
     async fn start(rate: f64, people: u64) -> Self {
-        Self::start_with(rate, people, BatchRules::default()).await
+        Self::start_with(
+            NUMBERS,
+            rate,
+            Recipients::File(people),
+            BatchRules::default(),
+        )
+        .await
     }
 
     /// Starts a campaign whose own rate is far below that of its numbers.
     async fn with_rate(a_minute: usize, people: usize) -> Self {
-        Self::start_with(80.0, people as u64, per_minute(a_minute as f64)).await
+        let people = Recipients::File(people as u64);
+        Self::start_with(NUMBERS, 80.0, people, per_minute(a_minute as f64)).await
     }
 
-    async fn start_with(rate: f64, people: u64, rules: BatchRules) -> Self {
+    async fn start_with(count: usize, rate: f64, people: Recipients, rules: BatchRules) -> Self {
         let mut new = like_meta().await.offer_batch();
         new.rules = rules;
         let data: Arc<dyn Store> = Arc::new(MemoryStore::new());
@@ -60,19 +73,26 @@ impl Campaign {
         cluster.whatsapp.set_script(json!({ "idempotent": false }));
         cluster.whatsapp.has_windows();
         let (engine, account) = (cluster.engine(1), cluster.account().await);
-        let numbers = numbers(engine, account, 0..NUMBERS as u32, rate).await;
+        let numbers = numbers(engine, account, 0..count as u32, rate).await;
         state_limit(engine, &numbers, 100_000).await;
         let cap = engine.marketing_caps().set(account, "2/7d".parse().ok());
         cap.await.unwrap();
         new.instances.clone_from(&numbers);
         let batches = engine.batches();
         let id = batches.create(account, new).await.unwrap().record.id;
-        let mut upload = batches.upload(account, id, 0).await.unwrap();
-        for from in (0..people).step_by(1_000) {
-            let block = rows(from, people.min(from + 1_000));
-            upload.append_rows(block).await.unwrap();
+        match people {
+            Recipients::File(people) => {
+                let mut upload = batches.upload(account, id, 0).await.unwrap();
+                for from in (0..people).step_by(1_000) {
+                    let block = rows(from, people.min(from + 1_000));
+                    upload.append_rows(block).await.unwrap();
+                }
+            }
+            Recipients::Contacts(people) => {
+                let audience = import_club(engine.contacts(), account, people).await;
+                copy_audience(batches, account, id, &audience).await;
+            }
         }
-        drop(upload);
         for command in [BatchCommand::Seal, BatchCommand::Start] {
             batches.command(account, id, command).await.unwrap();
         }
@@ -179,6 +199,28 @@ fn slow_database_does_not_cut_the_rate_of_a_campaign() {
             let spans = frames.windows(a_minute + 1);
             let shortest = spans.map(|all| all[a_minute].at.since(all[0].at)).min();
             assert!(shortest > Some(Duration::from_secs(60)), "{shortest:?}");
+        });
+    }
+}
+
+#[test]
+fn campaign_to_contacts_reaches_the_rate_of_its_number() {
+    for is_slow in [false, true] {
+        run_case(async {
+            let (warm_up, counted) = if is_slow { (20, 20) } else { (0, 5) };
+            let audience = Recipients::Contacts(80 * (warm_up + counted + 8));
+            let campaign = Campaign::start_with(1, 80.0, audience, BatchRules::default()).await;
+            if is_slow {
+                campaign.slow_down();
+            }
+            seconds(warm_up).await;
+
+            let before = campaign.sent();
+            seconds(counted).await;
+
+            let share = (campaign.sent() - before) as f64 / (80 * counted) as f64;
+            println!("slow database: {is_slow}, share of the rate: {share:.3}");
+            assert!(share >= 0.99);
         });
     }
 }

@@ -10,13 +10,18 @@ use std::time::Duration;
 
 use zajil_model::cluster::shard_group::ShardGroup;
 use zajil_model::id::Shard;
-use zajil_storage::{Append, Condition, Entry, RowWrite, Table};
+use zajil_storage::{Append, Condition, Entry, RowKey, RowWrite, Table};
 
 /// Limits of a request with several partitions, and what each row adds to its size.
 const MAX_PARTITIONS: usize = 10;
 const MAX_SHARED_BYTES: usize = 4_096;
 const ROW_OVERHEAD: usize = 48;
 const LOG_ROW_OVERHEAD: usize = 144;
+
+/// Limits of a read: its rows, its partitions, and the sort keys that it names.
+pub(super) const PAGE_ROWS: usize = 256;
+pub(super) const KEYS_IN_A_READ: usize = 48;
+const NAMED_ROWS: usize = 100;
 
 /// Upper limits for the encoded size of an outcome, and of a record without its outcomes and rows.
 const OUTCOME_BYTES: usize = 24;
@@ -114,6 +119,29 @@ impl Bill {
             _ => Cost::plain(requests, partitions),
         };
         self.add(&format!("read {table:?}"), cost);
+    }
+
+    /// Adds a read by keys. A request names partitions and sort keys, and all their combinations
+    /// must fit into a page. No such read is serial.
+    pub(super) fn add_named_reads(&mut self, keys: &[&RowKey]) {
+        let keys = Vec::from_iter(BTreeSet::from_iter(keys));
+        let mut rest = &keys[..];
+        while let Some(first) = rest.first() {
+            let (mut partitions, mut sorts, mut read) = (BTreeSet::new(), BTreeSet::new(), 0);
+            let fitting = rest.iter().take_while(|key| {
+                partitions.insert(&key.partition);
+                sorts.insert(&key.sort);
+                let fits = key.table == first.table
+                    && partitions.len() <= KEYS_IN_A_READ
+                    && sorts.len() <= NAMED_ROWS
+                    && partitions.len() * sorts.len() <= PAGE_ROWS;
+                read = if fits { partitions.len() } else { read };
+                fits
+            });
+            let count = fitting.count();
+            self.add(&format!("read {:?}", first.table), Cost::plain(1, read));
+            rest = &rest[count..];
+        }
     }
 
     /// Adds the share of the flushes that falls into the time of this bill. A group writes its redo

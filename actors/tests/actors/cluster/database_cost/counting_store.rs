@@ -21,13 +21,10 @@ use zajil_storage::{
 use zajil_storage_engines::MemoryStore;
 use zajil_tasks::{Tasks, boxed};
 
-use super::bill::{Bill, Cost};
+use super::bill::{Bill, Cost, KEYS_IN_A_READ, PAGE_ROWS};
 
-/// These have the values of the CQL store.
+/// The value of the CQL store.
 const CLAIM_DELAY: Duration = Duration::from_millis(200);
-const PAGE_ROWS: usize = 256;
-const KEYS_IN_A_READ: usize = 48;
-const NAMED_ROWS: usize = 100;
 
 #[derive(Default, derive_more::Debug)]
 #[debug("CountingStore")]
@@ -122,10 +119,7 @@ impl RowStore for CountingStore {
     }
 
     async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
-        for keys in keys.chunk_by(|one, next| one.partition == next.partition) {
-            let requests = keys.len().div_ceil(NAMED_ROWS);
-            self.bill.lock().add_read(keys[0].table, requests, requests);
-        }
+        self.bill.lock().add_named_reads(&keys);
         self.inner.values(keys).await
     }
 

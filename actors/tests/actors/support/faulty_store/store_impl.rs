@@ -104,6 +104,9 @@ impl RowStore for FaultyStore {
             Table::Checkpoints => self.checkpoints_unreadable.load(Ordering::Relaxed),
             Table::Meta => self.unreadable_partition.lock().as_deref() == Some(&key.partition[..]),
             Table::InstanceOwners => is_of(&self.unreadable_instance),
+            Table::UniqueNames if key.partition.starts_with(b"contact\0") => {
+                self.are_contacts_down.load(Ordering::Relaxed)
+            }
             _ => false,
         };
         if is_unreadable {
@@ -115,6 +118,12 @@ impl RowStore for FaultyStore {
             tokio::time::sleep(Duration::from_millis(time)).await;
         }
         self.row_store().row(key).await
+    }
+
+    /// A database reads this many keys at a time: 48 in each of eight requests.
+    async fn values(&self, keys: Vec<&RowKey>) -> Result<Vec<Option<Vec<u8>>>, StoreError> {
+        let read = |key| async move { Ok(self.row(key).await?.map(|row| row.value)) };
+        zajil_tasks::try_join_some_at_a_time(keys.into_iter().map(read), 8 * 48).await
     }
 
     async fn rows(

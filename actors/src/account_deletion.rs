@@ -81,7 +81,7 @@ impl AccountDeletion {
         if self.node.is_sending_held() {
             return Err(problem::deletion_during_restore());
         }
-        let users = self.directory.access().users(id).await?;
+        let users = self.directory.users(id).await?;
         match users.into_iter().find(|user| user.manages_accounts) {
             Some(manager) => Err(problem::account_has_manager(manager.email)),
             None => Ok(()),

@@ -342,10 +342,7 @@ async fn find_key(
 ) -> Result<Arc<ApiKey>, AuthError> {
     let text = text.ok_or(AuthError::Invalid)?;
     let directory = state.engine.directory();
-    directory
-        .access()
-        .authenticate(&text, address, state.now())
-        .await
+    directory.authenticate(&text, address, state.now()).await
 }
 
 /// Returns the token of an `Authorization: Bearer` header.

@@ -265,7 +265,6 @@ impl TestNode {
         let (_, text) = self
             .engine
             .directory()
-            .access()
             .create_key(self.account, new)
             .await?;
         Ok(text.reveal().to_owned())

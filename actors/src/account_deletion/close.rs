@@ -40,13 +40,10 @@ impl AccountDeletion {
     #[boxed]
     pub(crate) async fn end_access(&self, account: AccountId) -> Result<(), DirectoryError> {
         for user in self.note_and_read(account, USERS.scan(account)).await? {
-            self.directory
-                .access()
-                .remove_user(account, user.id)
-                .await?;
+            self.directory.remove_user(account, user.id).await?;
         }
         for key in self.note_and_read(account, KEYS.scan(account)).await? {
-            self.directory.access().revoke_key(account, key.id).await?;
+            self.directory.revoke_key(account, key.id).await?;
         }
         for endpoint in self.note_and_read(account, ENDPOINTS.scan(account)).await? {
             self.webhooks.delete(account, endpoint.id).await?;

@@ -57,7 +57,6 @@ async fn only_a_suspended_account_without_a_manager_is_deleted() {
     } = World::new(per_second(1.0)).await;
     let (directory, deletion) = (engine.directory(), engine.account_deletion());
     let user = directory
-        .access()
         .create_user(account, "a@b.example", "A", "a long password", Role::Admin)
         .await;
     let mut user = user.unwrap();
@@ -78,7 +77,7 @@ async fn only_a_suspended_account_without_a_manager_is_deleted() {
         deletion.delete(account).await,
         Err(problem::account_has_manager(&user.email))
     );
-    assert_eq!(directory.access().users(account).await.unwrap(), [user]);
+    assert_eq!(directory.users(account).await.unwrap(), [user]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -99,12 +98,11 @@ async fn keys_numbers_and_name_end_with_the_request() {
         allowed_ips: Vec::new(),
         allowed_instances: [].into(),
     };
-    let (_, secret) = directory.access().create_key(account, key).await.unwrap();
+    let (_, secret) = directory.create_key(account, key).await.unwrap();
 
     let deleted = delete_account(&engine, account).await;
 
     let checked = directory
-        .access()
         .authenticate(secret.reveal(), Ipv4Addr::LOCALHOST.into(), clock.now())
         .await;
     assert_eq!(checked, Err(AuthError::Invalid));

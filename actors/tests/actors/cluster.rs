@@ -323,12 +323,7 @@ async fn quota_of_a_key_is_shared_by_all_nodes() {
         allowed_ips: Vec::new(),
         allowed_instances: BTreeSet::new(),
     };
-    let made = cluster
-        .engine(1)
-        .directory()
-        .access()
-        .create_key(account, new)
-        .await;
+    let made = cluster.engine(1).directory().create_key(account, new).await;
     let (key, _) = made.unwrap();
 
     let mut left = Vec::new();

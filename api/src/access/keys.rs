@@ -54,7 +54,7 @@ fn show_key(key: &ApiKey, text: Option<&KeySecret>) -> ShownKey {
 }
 
 async fn list_api_keys(call: &Call<ListApiKeys>) -> Answer<Vec<ShownKey>> {
-    let mut keys = call.directory().access().keys(call.account).await?;
+    let mut keys = call.directory().keys(call.account).await?;
     let cap = quota_cap(call).await?;
     for key in &mut keys {
         key.rate_limit = key.rate_limit.min(cap);
@@ -88,11 +88,7 @@ async fn create_api_key(call: &Call<CreateApiKey>) -> Answer<ShownKey> {
         allowed_ips: body.allowed_ips.unwrap_or_default().0,
         allowed_instances,
     };
-    let (key, text) = call
-        .directory()
-        .access()
-        .create_key(call.account, new)
-        .await?;
+    let (key, text) = call.directory().create_key(call.account, new).await?;
     call.changed(key.id, Some(key.name.clone()));
     Ok(show_key(&key, Some(&text)))
 }
@@ -111,7 +107,6 @@ async fn update_api_key(call: &Call<UpdateApiKey>) -> Answer<ShownKey> {
     call.validate(report)?;
     let mut key = call
         .directory()
-        .access()
         .update_key(call.account, call.id, change)
         .await?;
     key.rate_limit = key.rate_limit.min(cap);
@@ -123,11 +118,7 @@ async fn update_api_key(call: &Call<UpdateApiKey>) -> Answer<ShownKey> {
 }
 
 async fn revoke_api_key(call: &Call<RevokeApiKey>) -> Answer<ShownKey> {
-    let key = call
-        .directory()
-        .access()
-        .revoke_key(call.account, call.id)
-        .await?;
+    let key = call.directory().revoke_key(call.account, call.id).await?;
     Ok(show_key(&key, None))
 }
 
@@ -139,7 +130,6 @@ async fn rotate_api_key(call: &Call<RotateApiKey>) -> Answer<ShownKey> {
 
     let (key, text) = call
         .directory()
-        .access()
         .rotate_key(call.account, call.id, overlap, user_of(call))
         .await?;
     call.changed(call.id, Some(format!("overlap {overlap} s")));

@@ -37,7 +37,7 @@ pub(crate) fn serve(router: &mut Router) {
 }
 
 async fn list_users(call: &Call<ListUsers>) -> Answer<Vec<AccountUser>> {
-    let users = call.directory().access().users(call.account).await?;
+    let users = call.directory().users(call.account).await?;
     Ok(Vec::from_iter(users.into_iter().map(show_user)))
 }
 
@@ -65,7 +65,6 @@ pub(crate) async fn create(
 ) -> Answer<AccountUser> {
     let user = caller
         .directory()
-        .access()
         .create_user(caller.account, email, name, password, role)
         .await?;
     caller.changed(&user.email, Some(format!("role {}", role.label())));
@@ -89,11 +88,7 @@ async fn update_user(call: &Call<UpdateUser>) -> Answer<AccountUser> {
     if is_by_admin && body.manages_accounts.is_some() {
         return Err(problem::manager_right_needs_token().into());
     }
-    let before = call
-        .directory()
-        .access()
-        .user(call.account, call.id)
-        .await?;
+    let before = call.directory().user(call.account, call.id).await?;
     let was_manager = before.is_some_and(|user| user.manages_accounts);
     let unlinks = body.unlink == Some(true);
     if unlinks && is_by_admin {
@@ -118,7 +113,6 @@ async fn update_user(call: &Call<UpdateUser>) -> Answer<AccountUser> {
     };
     let user = call
         .directory()
-        .access()
         .change_user(call.account, call.id, change)
         .await?;
     let has_right_changed = user.manages_accounts != was_manager;
@@ -160,7 +154,6 @@ async fn delete_user(call: &Call<DeleteUser>) -> Answer<Nothing> {
     refuse_self(call, call.id)?;
     let user = call
         .directory()
-        .access()
         .remove_user(call.account, call.id)
         .await
         .map_err(|error| call.doubting(error))?;
@@ -180,12 +173,7 @@ fn refuse_self(caller: &Caller, id: UserId) -> Answer<()> {
 
 /// Returns a warning for each key whose secret the user has seen, and one about other accounts.
 async fn valid_keys(api: &ApiState, user: &User) -> Answer<Vec<Problem>> {
-    let keys = api
-        .directory()
-        .access()
-        .keys(user.account)
-        .await?
-        .into_iter();
+    let keys = api.directory().keys(user.account).await?.into_iter();
     let elsewhere = user
         .has_managed_accounts
         .then(|| problem::creations_stay(&user.email));

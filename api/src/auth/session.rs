@@ -84,7 +84,7 @@ async fn identify(state: &ApiState, headers: &HeaderMap) -> Answer<Identity> {
         return Ok(Identity::Operator);
     }
     let directory = state.directory();
-    let signed_in = directory.access().session(token).await?;
+    let signed_in = directory.session(token).await?;
     let signed_in = signed_in.ok_or(ApiError::NO_SESSION)?;
     if directory.is_suspended(signed_in.user.account).await? {
         return Err(problem::account_suspended().into());

@@ -51,7 +51,7 @@ pub(super) async fn list_users(call: &OpsCall<ListAllUsers>) -> Answer<Vec<Accou
     };
     let mut all = Vec::new();
     for account in accounts {
-        let users = directory.access().users(account.id).await?;
+        let users = directory.users(account.id).await?;
         all.extend(users.into_iter().map(show_user));
     }
     Ok(all)

@@ -331,7 +331,6 @@ impl TestServer {
         };
         self.engine
             .directory()
-            .access()
             .create_key(account, new)
             .await
             .unwrap()

@@ -150,7 +150,6 @@ impl Browser {
     async fn sign_in(node: &TestNode) -> Result<Self> {
         node.engine
             .directory()
-            .access()
             .create_user(node.account, "a@bench", "a", "long-enough", Role::Admin)
             .await?;
         let browser = Self {

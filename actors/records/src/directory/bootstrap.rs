@@ -46,7 +46,7 @@ impl Directory {
     pub async fn plan_bootstrap(&self) -> Result<Option<Bootstrap>, DirectoryError> {
         if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
             let password = secret::random_text(PASSWORD_LENGTH)?;
-            let hash = self.access().hash_password(&password).await?;
+            let hash = self.hash_password(&password).await?;
             self.generate_bootstrap(password, hash).await.map(Some)
         } else {
             Ok(None)

@@ -33,6 +33,7 @@ use crate::support::people::{inbound_page, nth_person, report, suppresses, writt
 use crate::support::simulated_receiver::SimulatedReceiver;
 use crate::support::{World, per_second, phone, run_case};
 
+mod changed_texts;
 mod contacts;
 mod deleted_account;
 mod kept_totals;
@@ -206,7 +207,7 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
         allowed_ips: Vec::new(),
         allowed_instances: BTreeSet::new(),
     };
-    let (key, _) = directory.access().create_key(account, key).await.unwrap();
+    let (key, _) = directory.create_key(account, key).await.unwrap();
     let contact = NewContact {
         phone: phone("+966500000001"),
         name: None,
@@ -218,11 +219,7 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
     let contact = contacts.create(account, contact).await.unwrap();
     let number = site.world.add_instance("branch").await.id;
     site.back_up().await;
-    directory
-        .access()
-        .revoke_key(account, key.id)
-        .await
-        .unwrap();
+    directory.revoke_key(account, key.id).await.unwrap();
     contacts.delete(account, contact.id).await.unwrap();
     let instances = site.world.engine.instances();
     instances.delete_instance(account, number).await.unwrap();
@@ -232,7 +229,7 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
 
     let directory = site.world.engine.directory();
     assert!(
-        directory.access().keys(account).await.unwrap()[0]
+        directory.keys(account).await.unwrap()[0]
             .revoked_at
             .is_some()
     );

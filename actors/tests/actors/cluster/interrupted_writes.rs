@@ -152,7 +152,6 @@ impl Shop {
     async fn create_user(&self) -> Option<User> {
         let (directory, email) = (self.engine.directory(), self.email());
         let user = directory
-            .access()
             .create_user(self.account, &email, "Anna", "a long password", Role::Admin)
             .await;
         user.ok()
@@ -163,7 +162,6 @@ impl Shop {
         let key = self
             .engine
             .directory()
-            .access()
             .authenticate(secret, address, now)
             .await;
         assert_eq!(key.unwrap().account, self.account);
@@ -239,12 +237,8 @@ async fn new_user_exists_once_with_their_address() {
         async |shop, ()| shop.create_user().await,
         async |shop, (), _| {
             let directory = shop.engine.directory();
-            let found = directory
-                .access()
-                .user_of_email(&shop.email())
-                .await
-                .unwrap();
-            let users = directory.access().users(shop.account).await.unwrap();
+            let found = directory.user_of_email(&shop.email()).await.unwrap();
+            let users = directory.users(shop.account).await.unwrap();
             assert_eq!(users, [found.unwrap()]);
         },
     )
@@ -255,15 +249,9 @@ async fn new_user_exists_once_with_their_address() {
 async fn removed_user_does_not_come_back() {
     interrupt_each_step(
         async |shop| shop.create_user().await.unwrap().id,
-        async |shop, id| {
-            shop.engine
-                .directory()
-                .access()
-                .remove_user(shop.account, *id)
-                .await
-        },
+        async |shop, id| shop.engine.directory().remove_user(shop.account, *id).await,
         async |shop, _, _| {
-            let users = shop.engine.directory().access().users(shop.account).await;
+            let users = shop.engine.directory().users(shop.account).await;
             assert_eq!(users.unwrap(), []);
         },
     )
@@ -274,22 +262,10 @@ async fn removed_user_does_not_come_back() {
 async fn confirmed_session_stays_valid() {
     interrupt_each_step(
         async |shop| shop.create_user().await.unwrap(),
-        async |shop, user| {
-            shop.engine
-                .directory()
-                .access()
-                .begin_session(user.clone())
-                .await
-        },
+        async |shop, user| shop.engine.directory().begin_session(user.clone()).await,
         async |shop, user, login| {
             let token = &login.as_ref().unwrap().token;
-            let session = shop
-                .engine
-                .directory()
-                .access()
-                .session(token)
-                .await
-                .unwrap();
+            let session = shop.engine.directory().session(token).await.unwrap();
             assert_eq!(session.unwrap().user.id, user.id);
         },
     )
@@ -303,7 +279,6 @@ async fn confirmed_key_stays_valid() {
         async |shop, ()| {
             shop.engine
                 .directory()
-                .access()
                 .create_key(shop.account, new_key())
                 .await
         },
@@ -322,7 +297,6 @@ async fn confirmed_secret_of_a_rotated_key_stays_valid() {
             let created = shop
                 .engine
                 .directory()
-                .access()
                 .create_key(shop.account, new_key())
                 .await;
             created.unwrap().0.id
@@ -330,7 +304,6 @@ async fn confirmed_secret_of_a_rotated_key_stays_valid() {
         async |shop, id| {
             shop.engine
                 .directory()
-                .access()
                 .rotate_key(shop.account, *id, 0, None)
                 .await
         },

@@ -233,7 +233,6 @@ async fn quota_names_its_absent_node_and_awaits_a_takeover() {
     let (key, _) = cluster
         .engine(1)
         .directory()
-        .access()
         .create_key(instance.account, new)
         .await
         .unwrap();

@@ -14,25 +14,18 @@ async fn key_is_valid_until_it_is_revoked() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     let (key, text) = directory
-        .access()
         .create_key(account.id, new_key("shop"))
         .await
         .unwrap();
 
     let known = directory
-        .access()
         .authenticate(text.reveal(), HOME, node.clock.now())
         .await
         .unwrap();
     assert_eq!((known.id, known.account), (key.id, account.id));
 
-    directory
-        .access()
-        .revoke_key(account.id, key.id)
-        .await
-        .unwrap();
+    directory.revoke_key(account.id, key.id).await.unwrap();
     let refused = directory
-        .access()
         .authenticate(text.reveal(), HOME, node.clock.now())
         .await;
     assert_eq!(refused.unwrap_err(), AuthError::Invalid);
@@ -48,19 +41,16 @@ async fn key_revoked_on_another_node_fails_after_five_seconds() {
     let account = other.account("acme").await;
     let (key, text) = other
         .directory
-        .access()
         .create_key(account.id, new_key("shop"))
         .await
         .unwrap();
     node.directory
-        .access()
         .authenticate(text.reveal(), HOME, node.clock.now())
         .await
         .unwrap();
 
     other
         .directory
-        .access()
         .revoke_key(account.id, key.id)
         .await
         .unwrap();
@@ -68,7 +58,6 @@ async fn key_revoked_on_another_node_fails_after_five_seconds() {
 
     let refused = node
         .directory
-        .access()
         .authenticate(text.reveal(), HOME, node.clock.now())
         .await;
     assert_eq!(refused.unwrap_err(), AuthError::Invalid);
@@ -80,7 +69,6 @@ async fn debug_output_hides_the_secret_of_a_key() {
     let account = node.account("acme").await;
     let (key, text) = node
         .directory
-        .access()
         .create_key(account.id, new_key("shop"))
         .await
         .unwrap();
@@ -97,18 +85,15 @@ async fn both_secrets_of_a_rotated_key_work_during_the_overlap() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     let (key, first) = directory
-        .access()
         .create_key(account.id, new_key("shop"))
         .await
         .unwrap();
     directory
-        .access()
         .authenticate(first.reveal(), HOME, node.clock.now())
         .await
         .unwrap();
 
     let (rotated, second) = directory
-        .access()
         .rotate_key(account.id, key.id, 60, None)
         .await
         .unwrap();
@@ -116,7 +101,6 @@ async fn both_secrets_of_a_rotated_key_work_during_the_overlap() {
     assert_eq!(rotated.id, key.id);
     for text in [&first, &second] {
         let known = directory
-            .access()
             .authenticate(text.reveal(), HOME, node.clock.now())
             .await
             .unwrap();
@@ -124,13 +108,11 @@ async fn both_secrets_of_a_rotated_key_work_during_the_overlap() {
     }
     node.clock.pass(seconds(60));
     let refused = directory
-        .access()
         .authenticate(first.reveal(), HOME, node.clock.now())
         .await;
     assert_eq!(refused.unwrap_err(), AuthError::Invalid);
     assert!(
         directory
-            .access()
             .authenticate(second.reveal(), HOME, node.clock.now())
             .await
             .is_ok()
@@ -147,16 +129,13 @@ async fn key_is_limited_to_its_addresses_and_lifetime() {
         permissions: BTreeSet::from([Permission::SendMessage]),
         ..new_key("shop")
     };
-    let (key, text) = node
-        .directory
-        .access()
-        .create_key(account.id, new)
-        .await
-        .unwrap();
+    let (key, text) = node.directory.create_key(account.id, new).await.unwrap();
     assert!(key.may(Permission::SendMessage) && !key.may(Permission::ReadMessages));
 
-    let access = node.directory.access();
-    let authenticate = |address| access.authenticate(text.reveal(), address, node.clock.now());
+    let authenticate = |address| {
+        node.directory
+            .authenticate(text.reveal(), address, node.clock.now())
+    };
     assert!(authenticate(HOME).await.is_ok());
     assert_eq!(
         authenticate(ELSEWHERE).await.unwrap_err(),
@@ -172,7 +151,6 @@ async fn last_use_of_a_key_is_stored_once_a_minute() {
     let account = node.account("acme").await;
     let (key, text) = node
         .directory
-        .access()
         .create_key(account.id, new_key("shop"))
         .await
         .unwrap();
@@ -181,12 +159,11 @@ async fn last_use_of_a_key_is_stored_once_a_minute() {
 
     for _ in 0..100 {
         node.directory
-            .access()
             .authenticate(text.reveal(), HOME, node.clock.now())
             .await
             .unwrap();
         node.settle().await;
-        let keys = node.directory.access().keys(account.id).await.unwrap();
+        let keys = node.directory.keys(account.id).await.unwrap();
         let stored = keys.iter().find(|stored| stored.id == key.id).unwrap();
         written.insert(stored.last_used_at.unwrap());
         node.clock.pass(seconds(1));
@@ -204,7 +181,6 @@ async fn first_start_creates_one_account_that_can_send() {
 
     let key = node
         .directory
-        .access()
         .authenticate(made.key_text.reveal(), HOME, node.clock.now())
         .await
         .unwrap();
@@ -215,7 +191,6 @@ async fn first_start_creates_one_account_that_can_send() {
     );
     assert!(
         node.directory
-            .access()
             .login(&made.user.email, &made.password, HOME)
             .await
             .is_ok()
@@ -259,21 +234,16 @@ async fn rotation_without_overlap_ends_older_secrets_on_any_clock() {
     let node = Node::new();
     let (account, directory) = (node.account("acme").await.id, &node.directory);
     let (key, first) = directory
-        .access()
         .create_key(account, new_key("shop"))
         .await
         .unwrap();
-    let access = directory.access();
-    let rotate = |overlap| access.rotate_key(account, key.id, overlap, None);
+    let rotate = |overlap| directory.rotate_key(account, key.id, overlap, None);
 
     let (second, third) = (rotate(60).await.unwrap().1, rotate(0).await.unwrap().1);
 
     let behind = node.clock.now() - seconds(3_600);
     for (secret, works) in [(first, false), (second, false), (third, true)] {
-        let found = directory
-            .access()
-            .authenticate(secret.reveal(), HOME, behind)
-            .await;
+        let found = directory.authenticate(secret.reveal(), HOME, behind).await;
         assert_eq!(found.is_ok(), works);
     }
 }
@@ -285,7 +255,6 @@ async fn debug_hides_the_password_key_and_session_token() {
     node.directory.apply_bootstrap(&made).await.unwrap();
     let login = node
         .directory
-        .access()
         .login(&made.user.email, &made.password, HOME)
         .await;
     let login = login.unwrap();

@@ -11,18 +11,13 @@ const PASSWORD: &str = "purple ladder";
 async fn new_user(node: &Node, email: &str) -> User {
     let (account, directory) = (node.account(email).await.id, &node.directory);
     let user = directory
-        .access()
         .create_user(account, email, "Ann", PASSWORD, Role::Admin)
         .await;
     user.unwrap()
 }
 
 async fn refusal(node: &Node, email: &str, password: &str, from: IpAddr) -> Option<LoginError> {
-    node.directory
-        .access()
-        .login(email, password, from)
-        .await
-        .err()
+    node.directory.login(email, password, from).await.err()
 }
 
 async fn reset(node: &Node, user: &User) {
@@ -32,7 +27,6 @@ async fn reset(node: &Node, user: &User) {
     };
     let changed = node
         .directory
-        .access()
         .change_user(user.account, user.id, change)
         .await;
     changed.unwrap();
@@ -44,7 +38,6 @@ async fn user_signs_in_and_out() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     directory
-        .access()
         .create_user(
             account.id,
             "Ann@Example.com",
@@ -56,30 +49,17 @@ async fn user_signs_in_and_out() {
         .unwrap();
 
     let login = directory
-        .access()
         .login(" ann@example.com", "purple ladder", HOME)
         .await
         .unwrap();
-    let signed_in = directory
-        .access()
-        .session(&login.token)
-        .await
-        .unwrap()
-        .unwrap();
+    let signed_in = directory.session(&login.token).await.unwrap().unwrap();
     assert_eq!(
         (signed_in.user.name.as_str(), signed_in.user.account),
         ("Ann", account.id)
     );
 
-    directory.access().logout(&login.token).await.unwrap();
-    assert!(
-        directory
-            .access()
-            .session(&login.token)
-            .await
-            .unwrap()
-            .is_none()
-    );
+    directory.logout(&login.token).await.unwrap();
+    assert!(directory.session(&login.token).await.unwrap().is_none());
 }
 
 #[tokio::test]
@@ -87,13 +67,11 @@ async fn login_session_survives_a_restart_until_it_expires() {
     let node = Node::new();
     let account = node.account("acme").await;
     node.directory
-        .access()
         .create_user(account.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
     let login = node
         .directory
-        .access()
         .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap();
@@ -102,7 +80,6 @@ async fn login_session_survives_a_restart_until_it_expires() {
     node.clock.pass(seconds(11 * 3_600));
     assert!(
         node.directory
-            .access()
             .session(&login.token)
             .await
             .unwrap()
@@ -112,7 +89,6 @@ async fn login_session_survives_a_restart_until_it_expires() {
     node.clock.pass(seconds(3_601));
     assert!(
         node.directory
-            .access()
             .session(&login.token)
             .await
             .unwrap()
@@ -126,28 +102,21 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     directory
-        .access()
         .create_user(account.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
 
     for _ in 0..3 {
-        let refused = directory
-            .access()
-            .login("a@b.c", "wrong", HOME)
-            .await
-            .unwrap_err();
+        let refused = directory.login("a@b.c", "wrong", HOME).await.unwrap_err();
         assert_eq!(refused, LoginError::Wrong);
     }
     let waits = directory
-        .access()
         .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
     assert!(matches!(waits, LoginError::Wait(1..=2)), "{waits:?}");
     assert!(
         directory
-            .access()
             .login("a@b.c", "purple ladder", ELSEWHERE)
             .await
             .is_ok()
@@ -155,16 +124,11 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
 
     node.clock.pass(seconds(2));
     assert_eq!(
-        directory
-            .access()
-            .login("a@b.c", "wrong", HOME)
-            .await
-            .unwrap_err(),
+        directory.login("a@b.c", "wrong", HOME).await.unwrap_err(),
         LoginError::Wrong
     );
     node.clock.pass(seconds(1));
     let waits = directory
-        .access()
         .login("a@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
@@ -175,7 +139,6 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     node.clock.pass(seconds(2));
     assert!(
         directory
-            .access()
             .login("a@b.c", "purple ladder", HOME)
             .await
             .is_ok()
@@ -188,7 +151,6 @@ async fn unknown_user_gets_the_error_of_a_wrong_password() {
 
     let refused = node
         .directory
-        .access()
         .login("nobody@b.c", "purple ladder", HOME)
         .await
         .unwrap_err();
@@ -202,17 +164,14 @@ async fn email_address_belongs_to_one_user() {
     let (one, other) = (node.account("one").await, node.account("other").await);
     let directory = &node.directory;
     directory
-        .access()
         .create_user(one.id, "a@b.c", "Ann", "purple ladder", Role::Admin)
         .await
         .unwrap();
 
     let taken = directory
-        .access()
         .create_user(other.id, "A@B.C", "Bob", "purple ladder", Role::Admin)
         .await;
     let short = directory
-        .access()
         .create_user(other.id, "b@b.c", "Bob", "short", Role::Admin)
         .await;
 

@@ -27,12 +27,7 @@ async fn key(node: &Node, rate_limit: u64) -> Arc<ApiKey> {
         rate_limit,
         ..new_key("shop")
     };
-    node.directory
-        .access()
-        .create_key(account.id, new)
-        .await
-        .unwrap()
-        .0
+    node.directory.create_key(account.id, new).await.unwrap().0
 }
 
 /// Returns how many of `n` requests are allowed.
@@ -240,7 +235,6 @@ async fn failed_quota_actor_restarts_without_affecting_others() {
         let account = node.account("acme").await;
         let make = async |name| {
             node.directory
-                .access()
                 .create_key(account.id, new_key(name))
                 .await
                 .unwrap()

@@ -44,17 +44,12 @@ pub(super) async fn me(call: &Call<GetMe>) -> Answer<Me> {
     };
     let directory = call.directory();
     let user = match key.user {
-        Some(id) => directory.access().user(key.account, id).await?,
+        Some(id) => directory.user(key.account, id).await?,
         None => None,
     };
     let user = match user {
         // A key without a user, or whose user was removed, belongs to the first user of the account.
-        None => directory
-            .access()
-            .users(key.account)
-            .await?
-            .into_iter()
-            .next(),
+        None => directory.users(key.account).await?.into_iter().next(),
         user => user,
     };
     let user = user.as_ref().map(show_user_summary);

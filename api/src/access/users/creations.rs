@@ -64,7 +64,7 @@ async fn search(api: &ApiState, author: &Author, account: &Account) -> Answer<Ve
         api,
         author,
         account,
-        users: api.directory().access().users(account.id).await?,
+        users: api.directory().users(account.id).await?,
         found: Vec::new(),
         own_keys: Vec::new(),
     };
@@ -88,7 +88,7 @@ impl Author {
         if !named.contains('@') {
             return Err(problem::not_an_email().in_field("user").into());
         }
-        let user = api.directory().access().user_of_email(&named).await?;
+        let user = api.directory().user_of_email(&named).await?;
         Ok(Self {
             id: user.as_ref().map(|user| user.id),
             since: user.map(|user| user.created_at),
@@ -121,7 +121,7 @@ impl Author {
 
 impl Search<'_> {
     async fn keys(&mut self) -> Answer<()> {
-        for key in self.api.directory().access().keys(self.account.id).await? {
+        for key in self.api.directory().keys(self.account.id).await? {
             let Some(involvement) = self.involvement_in(&key).await? else {
                 continue;
             };

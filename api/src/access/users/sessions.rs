@@ -23,12 +23,7 @@ pub(super) async fn login(call: &Call<users::Login, Visitor>) -> Answer<Session>
     sso::require_passwords(call)?;
     let (body, address) = (call.body()?, call.address);
     let email = &body.email.0;
-    let login = match call
-        .directory()
-        .access()
-        .login(email, &body.password, address)
-        .await
-    {
+    let login = match call.directory().login(email, &body.password, address).await {
         Ok(login) => login,
         Err(error) => return Err(refuse(call, error, email, address).await),
     };
@@ -61,7 +56,6 @@ pub(super) async fn change_password(call: &Call<ChangePassword>) -> Answer<Sessi
     let body = call.body()?;
     let directory = call.directory();
     if let Err(error) = directory
-        .access()
         .check_password(&user.email, &body.current_password, call.address)
         .await
     {
@@ -76,20 +70,17 @@ pub(super) async fn change_password(call: &Call<ChangePassword>) -> Answer<Sessi
         password: Some(&body.password),
         ..UserChange::default()
     };
-    let user = directory
-        .access()
-        .change_user(user.account, user.id, change)
-        .await?;
+    let user = directory.change_user(user.account, user.id, change).await?;
     if user.disabled {
         return Err(ApiError::NO_SESSION);
     }
     call.changed(&user.email, None);
-    Ok(show_session(directory.access().begin_session(user).await?))
+    Ok(show_session(directory.begin_session(user).await?))
 }
 
 pub(super) async fn logout(call: &Call<Logout>) -> Answer<Nothing> {
     if let Identity::User(_, token) = &call.identity {
-        call.directory().access().logout(token).await?;
+        call.directory().logout(token).await?;
         call.changed("session", None);
     } else {
         call.unchanged();
@@ -141,7 +132,7 @@ async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr)
         LoginError::Wait(seconds) => return ApiError::rate_limited(seconds),
         LoginError::Store(error) => return error.into(),
     };
-    if let Ok(Some(user)) = api.directory().access().user_of_email(email).await {
+    if let Ok(Some(user)) = api.directory().user_of_email(email).await {
         audit_failed_login(api, &user, address, why);
     }
     refusal

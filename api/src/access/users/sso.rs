@@ -34,7 +34,7 @@ pub(super) async fn finish(call: &Call<FinishSso, Visitor>) -> Answer<Session> {
         claimant,
         lacks_user_info,
     } = identify(call, sso).await?;
-    let known = directory.access().user_of_claimant(&claimant).await?;
+    let known = directory.user_of_claimant(&claimant).await?;
     if lacks_user_info && needs_user_info(call, &claimant, known.as_ref()) {
         return Err(problem::sso_provider_unavailable().into());
     }
@@ -42,7 +42,7 @@ pub(super) async fn finish(call: &Call<FinishSso, Visitor>) -> Answer<Session> {
         Some(known) => admit(call, sso, &claimant, known).await?,
         None => create(call, sso, &claimant).await?,
     };
-    let login = directory.access().begin_session(user).await?;
+    let login = directory.begin_session(user).await?;
     let caller = audit_login(call, &login, Some("single sign-on")).await?;
     let user = &login.user;
     let record = |action, detail| caller.changed_as(action, &user.email, Some(detail));
@@ -93,10 +93,7 @@ pub(super) async fn link(caller: &Caller, id: UserId, subject: &str) -> Answer<(
         id: subject.trim().to_owned(),
     };
     let directory = caller.directory();
-    let user = directory
-        .access()
-        .link_user(caller.account, id, &subject)
-        .await?;
+    let user = directory.link_user(caller.account, id, &subject).await?;
     let detail = format!("linked to {} as {}", subject.issuer, subject.id);
     caller.changed_as(AuditAction::UserUpdated, user.email, Some(detail));
     Ok(())
@@ -144,10 +141,7 @@ async fn admit(
     user: &User,
 ) -> Answer<User> {
     let (directory, reads_roles) = (visitor.directory(), sso.account.is_some());
-    let admitted = directory
-        .access()
-        .admit_claimant(claimant, user, reads_roles)
-        .await;
+    let admitted = directory.admit_claimant(claimant, user, reads_roles).await;
     if let Err(DirectoryError::Field(refusal)) = &admitted {
         log_refusal(claimant, Some(user), refusal);
         audit_failed_login(visitor, user, visitor.address, &refusal.to_string());
@@ -168,7 +162,6 @@ async fn create(api: &ApiState, sso: &SingleSignOn, claimant: &Claimant) -> Answ
     };
     let directory = api.directory();
     let created = directory
-        .access()
         .create_claimant(claimant, account, email, role)
         .await;
     Ok(created.inspect_err(|error| {

@@ -106,11 +106,7 @@ async fn list_is_the_same_after_the_user_is_deleted() {
     let before = list("/creations?user=Sara@X").await;
     let id = agency.sara_id.to_string().parse().unwrap();
     let directory = server.engine.directory();
-    directory
-        .access()
-        .remove_user(server.account, id)
-        .await
-        .unwrap();
+    directory.remove_user(server.account, id).await.unwrap();
 
     let expected = [
         "other key seen rotated".to_owned(),

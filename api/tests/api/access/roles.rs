@@ -126,7 +126,6 @@ async fn admin_of_another_account_reaches_nothing_on_any_route() {
     server
         .engine
         .directory()
-        .access()
         .create_user(other, "other@x", "O", PASSWORD, Role::Admin)
         .await
         .unwrap();

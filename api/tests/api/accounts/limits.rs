@@ -197,18 +197,14 @@ async fn changed_key_gets_no_more_than_a_new_one() {
 async fn quota_changed_on_another_node_binds_after_five_seconds() {
     let server = TestServer::new().await;
     let other = other_directory(&server);
-    let id = other.access().keys(server.account).await.unwrap()[0].id;
+    let id = other.keys(server.account).await.unwrap()[0].id;
     assert_eq!(server.get("/ping").await.status, 200);
 
     let change = KeyChange {
         rate_limit: Some(1),
         ..KeyChange::default()
     };
-    other
-        .access()
-        .update_key(server.account, id, change)
-        .await
-        .unwrap();
+    other.update_key(server.account, id, change).await.unwrap();
     sleep(Duration::from_secs(5)).await;
 
     assert_eq!(server.get("/ping").await.status, 429);

@@ -79,7 +79,6 @@ async fn limited_key_sees_no_retry_of_another_number() {
     let key = server
         .engine
         .directory()
-        .access()
         .create_key(server.account, new)
         .await;
     let key = key.unwrap().1.reveal().to_owned();

@@ -90,11 +90,9 @@ async fn deletion_removes_users_sessions_and_templates() {
     const PASSWORD: &str = "a long password";
     let (staying, before, leaving) = Box::pin(two_accounts(Activity::IsContact)).await;
     let (directory, email) = (leaving.engine.directory(), "lina@shop.example");
-    let access = directory.access();
-    let add_user = |account| access.create_user(account, email, "Lina", PASSWORD, Role::Admin);
+    let add_user = |account| directory.create_user(account, email, "Lina", PASSWORD, Role::Admin);
     add_user(leaving.instance.account).await.unwrap();
     let login = directory
-        .access()
         .login(email, PASSWORD, Ipv4Addr::LOCALHOST.into())
         .await;
     login.unwrap();

@@ -116,7 +116,7 @@ impl TestNode {
             allowed_ips: Vec::new(),
             allowed_instances: BTreeSet::new(),
         };
-        let (_, secret) = directory.access().create_key(account, key).await.unwrap();
+        let (_, secret) = directory.create_key(account, key).await.unwrap();
         Self {
             engine: self.engine.clone(),
             store: self.store.clone(),

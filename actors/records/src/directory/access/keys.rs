@@ -11,7 +11,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 use zajil_tasks::boxed;
 
-use super::AccessDirectory;
+use crate::directory::Directory;
 use crate::directory::records::{ApiKey, FormerHash, MAX_RATE_LIMIT, Permission};
 use crate::directory::requests::{KeySecret, NewKey};
 use crate::directory::{DirectoryError, check_length, secret};
@@ -122,7 +122,7 @@ fn check_new(new: &NewKey) -> Result<(), DirectoryError> {
     Ok(())
 }
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Creates a key. Its secret text is only returned here: the store has a hash of it.
     ///
     /// # Errors
@@ -134,14 +134,9 @@ impl AccessDirectory<'_> {
         new: NewKey,
     ) -> Result<(Arc<ApiKey>, KeySecret), DirectoryError> {
         check_new(&new)?;
-        self.directory.undeleted_account(account).await?;
+        self.undeleted_account(account).await?;
         for instance in &new.allowed_instances {
-            if self
-                .directory
-                .instance_of(account, *instance)
-                .await?
-                .is_none()
-            {
+            if self.instance_of(account, *instance).await?.is_none() {
                 return Err(problem::allowed_instance_gone()
                     .at("allowed_instances")
                     .into());
@@ -150,13 +145,8 @@ impl AccessDirectory<'_> {
         if self.keys(account).await?.len() >= MAX_KEYS {
             return Err(problem::account_full(MAX_KEYS, "keys").at("name").into());
         }
-        let (key, text) = make_key(
-            self.directory.inner.ids.allocate().await?,
-            account,
-            new,
-            self.directory.now(),
-        )?;
-        match self.directory.store().write(key_rows(&key).into()).await? {
+        let (key, text) = make_key(self.inner.ids.allocate().await?, account, new, self.now())?;
+        match self.store().write(key_rows(&key).into()).await? {
             WriteResult::Applied => Ok((Arc::new(key), text)),
             WriteResult::Conflict { .. } => Err(DirectoryError::Busy),
         }
@@ -165,7 +155,7 @@ impl AccessDirectory<'_> {
     /// Returns the keys of an account, oldest first, including revoked ones.
     #[boxed]
     pub async fn keys(&self, account: AccountId) -> Result<Vec<ApiKey>, DirectoryError> {
-        Ok(KEYS.scan(account).all(self.directory.store()).await?)
+        Ok(KEYS.scan(account).all(self.store()).await?)
     }
 
     /// Changes a key, but not its secret: at once on this node, and within 5 s on all others. Each
@@ -195,7 +185,7 @@ impl AccessDirectory<'_> {
             Ok(Vec::new())
         };
         let (_, key) = self.change_key(account, id, apply).await?;
-        self.directory.inner.keys.forget(&key);
+        self.inner.keys.forget(&key);
         Ok(key)
     }
 
@@ -210,14 +200,14 @@ impl AccessDirectory<'_> {
         account: AccountId,
         id: KeyId,
     ) -> Result<Arc<ApiKey>, DirectoryError> {
-        let now = self.directory.now();
+        let now = self.now();
         let (before, key) = self
             .change_key(account, id, |key| {
                 key.revoked_at.get_or_insert(now);
                 Ok(Vec::new())
             })
             .await?;
-        self.directory.inner.keys.forget(&before);
+        self.inner.keys.forget(&before);
         Ok(Arc::new(key))
     }
 
@@ -241,7 +231,7 @@ impl AccessDirectory<'_> {
                 .into());
         }
         let text = secret::new_key()?;
-        let until = self.directory.now() + Duration::from_secs(u64::from(overlap_s));
+        let until = self.now() + Duration::from_secs(u64::from(overlap_s));
         let (before, key) = self
             .change_key(account, id, |key| {
                 if key.revoked_at.is_some() {
@@ -263,8 +253,8 @@ impl AccessDirectory<'_> {
                 Ok(writes)
             })
             .await?;
-        self.directory.inner.keys.forget(&before);
-        self.directory.inner.keys.forget(&key);
+        self.inner.keys.forget(&before);
+        self.inner.keys.forget(&key);
         Ok((Arc::new(key), KeySecret(text)))
     }
 
@@ -284,10 +274,7 @@ impl AccessDirectory<'_> {
             }
             Ok(Change::Put(writes))
         };
-        Ok(KEYS
-            .row(account, id)
-            .update(self.directory.store(), put)
-            .await?)
+        Ok(KEYS.row(account, id).update(self.store(), put).await?)
     }
 }
 

@@ -19,8 +19,8 @@ use zajil_model::access::password::MAX_PASSWORD;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::AccessDirectory;
 use super::users::{MAX_EMAIL, USERS, normal_email};
+use crate::directory::Directory;
 use crate::directory::{DirectoryError, Login, LoginError, User, secret};
 
 /// Maximum number of passwords that are hashed at once. Each takes 30 ms of a core and 19 MiB.
@@ -65,7 +65,7 @@ impl LoginLimiter {
     }
 }
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Signs a user in, and remembers their client.
     #[boxed]
     pub async fn login(
@@ -75,7 +75,7 @@ impl AccessDirectory<'_> {
         address: IpAddr,
     ) -> Result<Login, LoginError> {
         let user = self.check_password(email, password, address).await?;
-        if self.directory.is_suspended(user.account).await? {
+        if self.is_suspended(user.account).await? {
             return Err(LoginError::Suspended);
         }
         let client = client_of(address);
@@ -89,7 +89,7 @@ impl AccessDirectory<'_> {
             Ok::<_, DirectoryError>(Change::Put(Vec::new()))
         };
         let row = USERS.row(user.account, user.id);
-        let remembered = row.update(self.directory.store(), remember).await;
+        let remembered = row.update(self.store(), remember).await;
         remembered.map_err(DirectoryError::from)?;
         Ok(self.begin_session(user).await?)
     }
@@ -108,9 +108,9 @@ impl AccessDirectory<'_> {
         }
         let refusal_time = tokio::time::sleep(REFUSAL_TIME);
         let user = self.user_of_email(&email).await?;
-        let by_client = &self.directory.inner.logins.by_client;
+        let by_client = &self.inner.logins.by_client;
         let failures = by_client.get_or_insert(client, Arc::default);
-        let admitted = failures.lock().attempt(self.directory.inner.clock.mono());
+        let admitted = failures.lock().attempt(self.inner.clock.mono());
         let Err(seconds) = admitted else {
             let tried = self.try_password(user, email, password, client).await;
             if tried != Err(LoginError::Wrong) {
@@ -138,7 +138,7 @@ impl AccessDirectory<'_> {
         password: &str,
         client: IpAddr,
     ) -> Result<User, LoginError> {
-        let logins = &self.directory.inner.logins;
+        let logins = &self.inner.logins;
         let dummy = || async { self.hash_password(&secret::new_token()?).await };
         let hash = match &user {
             Some(user) => user.password_hash.clone(),
@@ -146,7 +146,7 @@ impl AccessDirectory<'_> {
         };
         let key = (email, client, hash.clone());
         let failures = logins.by_email.get_or_insert(key.clone(), Arc::default);
-        let admitted = failures.lock().attempt(self.directory.inner.clock.mono());
+        let admitted = failures.lock().attempt(self.inner.clock.mono());
         admitted.map_err(LoginError::Wait)?;
         let is_right = self.verify_password(password, hash).await?;
         let user = user.filter(|user| is_right && !user.disabled);
@@ -187,10 +187,10 @@ impl AccessDirectory<'_> {
         &self,
         work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, DirectoryError> {
-        let logins = &self.directory.inner.logins;
+        let logins = &self.inner.logins;
         let _place = logins.waiting.try_acquire().or(Err(DirectoryError::Busy))?;
         let _turn = logins.hashing.acquire().await;
-        let done = self.directory.inner.tracker.spawn_blocking(work).await;
+        let done = self.inner.tracker.spawn_blocking(work).await;
         Ok(done.map_err(|error| StoreError::io("hash a password", error))??)
     }
 }

@@ -10,7 +10,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, Table};
 use zajil_tasks::boxed;
 
-use super::AccessDirectory;
+use crate::directory::Directory;
 use crate::directory::requests::{Login, SessionUser};
 use crate::directory::{DirectoryError, secret};
 
@@ -46,16 +46,16 @@ pub struct SessionRow {
     generation: u64,
 }
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Ends a session, if it exists.
     #[boxed]
     pub async fn logout(&self, token: &str) -> Result<(), DirectoryError> {
         let hash = secret::hash(token);
         let row = SESSIONS.row(hash, ());
-        if let Some(session) = row.get(self.directory.store()).await? {
+        if let Some(session) = row.get(self.store()).await? {
             let listed = LISTED.row(session.user, (session.expires_at, hash));
             let deletes = vec![row.delete(), listed.delete()];
-            self.directory.store().write(deletes).await?;
+            self.store().write(deletes).await?;
         }
         Ok(())
     }
@@ -64,9 +64,8 @@ impl AccessDirectory<'_> {
     #[boxed]
     pub async fn session(&self, token: &str) -> Result<Option<SessionUser>, DirectoryError> {
         let row = SESSIONS.row(secret::hash(token), ());
-        let session = row.get(self.directory.store()).await?;
-        let Some(session) = session.filter(|session| self.directory.now() < session.expires_at)
-        else {
+        let session = row.get(self.store()).await?;
+        let Some(session) = session.filter(|session| self.now() < session.expires_at) else {
             return Ok(None);
         };
         let user = self.user(session.account, session.user).await?;
@@ -83,7 +82,7 @@ impl AccessDirectory<'_> {
         user: crate::directory::User,
     ) -> Result<Login, DirectoryError> {
         let token = secret::new_token()?;
-        let expires_at = self.directory.now() + SESSION_LENGTH;
+        let expires_at = self.now() + SESSION_LENGTH;
         let session = SessionRow {
             account: user.account,
             user: user.id,
@@ -94,7 +93,7 @@ impl AccessDirectory<'_> {
         let hash = secret::hash(&token);
         writes.push(SESSIONS.row(hash, ()).put(&session));
         writes.push(LISTED.row(user.id, (expires_at, hash)).put(&hash));
-        self.directory.store().write(writes).await?;
+        self.store().write(writes).await?;
         Ok(Login {
             token,
             expires_at,
@@ -109,8 +108,8 @@ impl AccessDirectory<'_> {
         kept: usize,
     ) -> Result<Vec<RowWrite>, DirectoryError> {
         let mut scan = LISTED.scan(user);
-        let listed = scan.next(self.directory.store(), SESSIONS_PER_USER).await?;
-        let (listed, now) = (listed.unwrap_or_default(), self.directory.now());
+        let listed = scan.next(self.store(), SESSIONS_PER_USER).await?;
+        let (listed, now) = (listed.unwrap_or_default(), self.now());
         let mut writes = Vec::new();
         let too_many = listed.len().saturating_sub(kept);
         for (index, row) in listed.into_iter().enumerate() {

@@ -7,8 +7,8 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, Table};
 use zajil_tasks::boxed;
 
-use super::AccessDirectory;
 use super::users::{USERS, normal_email};
+use crate::directory::Directory;
 use crate::directory::accounts::MAX_NAME;
 use crate::directory::{DirectoryError, Role, User, secret};
 
@@ -30,7 +30,7 @@ pub const REMOVED: TypedTable<AccountId, [u8; 32], ()> = TypedTable::plain(
 )
 .prefixed("removed user\0");
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Returns the user who has the claimant's subject, or else their address.
     #[boxed]
     pub async fn user_of_claimant(
@@ -58,7 +58,7 @@ impl AccessDirectory<'_> {
         self.refuse_suspended(user.account).await?;
         let link = SUBJECTS.row(subject_hash(&claimant.subject), ());
         let ids = (user.account, user.id);
-        let is_listed = link.get(self.directory.store()).await? == Some(ids);
+        let is_listed = link.get(self.store()).await? == Some(ids);
         let generation = user.generation;
         let admit = |user: &mut User| {
             let known = KnownUser {
@@ -83,7 +83,7 @@ impl AccessDirectory<'_> {
             Ok::<_, DirectoryError>(Change::Put(vec![link.put(&ids)]))
         };
         let row = USERS.row(user.account, user.id);
-        Ok(row.update(self.directory.store(), admit).await?.1)
+        Ok(row.update(self.store(), admit).await?.1)
     }
 
     /// Creates a user with the role that the provider claims, unless the account has removed them.
@@ -100,7 +100,7 @@ impl AccessDirectory<'_> {
         for hash in [email_hash(email), subject] {
             if REMOVED
                 .row(account, hash)
-                .get(self.directory.store())
+                .get(self.store())
                 .await?
                 .is_some()
             {
@@ -140,16 +140,12 @@ impl AccessDirectory<'_> {
             }
             Ok::<_, DirectoryError>(Change::Put(vec![link.put(&(account, id))]))
         };
-        Ok(USERS
-            .row(account, id)
-            .update(self.directory.store(), put)
-            .await?
-            .1)
+        Ok(USERS.row(account, id).update(self.store(), put).await?.1)
     }
 
     async fn user_of_subject(&self, subject: &Subject) -> Result<Option<User>, DirectoryError> {
         let link = SUBJECTS.row(subject_hash(subject), ());
-        let Some((account, id)) = link.get(self.directory.store()).await? else {
+        let Some((account, id)) = link.get(self.store()).await? else {
             return Ok(None);
         };
         let user = self.user(account, id).await?;
@@ -165,12 +161,12 @@ impl AccessDirectory<'_> {
         let subject = user.subject.as_ref().map(subject_hash);
         let hashes = subject.into_iter().chain([email_hash(&user.email)]);
         let marks = hashes.map(|hash| REMOVED.row(user.account, hash).put(&()));
-        self.directory.store().write(marks.collect()).await?;
+        self.store().write(marks.collect()).await?;
         Ok(())
     }
 
     async fn refuse_suspended(&self, account: AccountId) -> Result<(), DirectoryError> {
-        if self.directory.is_suspended(account).await? {
+        if self.is_suspended(account).await? {
             return Err(problem::account_suspended().into());
         }
         Ok(())

@@ -7,8 +7,8 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, Table, WriteResult};
 use zajil_tasks::boxed;
 
-use super::AccessDirectory;
 use super::sso::link_deletion;
+use crate::directory::Directory;
 use crate::directory::accounts::MAX_NAME;
 use crate::directory::already_taken;
 use crate::directory::records::User;
@@ -101,7 +101,7 @@ fn check_email(email: &str) -> Result<(), DirectoryError> {
     Err(problem::not_an_email().in_field("email").into())
 }
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Creates a user. The email is unique in the whole store.
     ///
     /// # Errors
@@ -132,19 +132,19 @@ impl AccessDirectory<'_> {
         if let Some(error) = check_user(email, Some(name), password).into_iter().next() {
             return Err(error);
         }
-        if self.directory.undeleted_account(account).await?.is_none() {
+        if self.undeleted_account(account).await?.is_none() {
             return Err(DirectoryError::NotFound("account"));
         }
         if self.users(account).await?.len() >= MAX_USERS {
             return Err(problem::too_many_users(MAX_USERS).at("email").into());
         }
         Ok(User {
-            id: self.directory.inner.ids.allocate().await?,
+            id: self.inner.ids.allocate().await?,
             account,
             email: normal_email(email),
             name: name.to_owned(),
             password_hash: self.hash_password(password).await?,
-            created_at: self.directory.now(),
+            created_at: self.now(),
             role,
             disabled: false,
             operator: false,
@@ -164,7 +164,7 @@ impl AccessDirectory<'_> {
         link: Option<RowWrite>,
     ) -> Result<User, DirectoryError> {
         let writes = user_rows(&user).into_iter().chain(link).collect();
-        match self.directory.store().write(writes).await? {
+        match self.store().write(writes).await? {
             WriteResult::Applied => Ok(user),
             WriteResult::Conflict { .. } => Err(already_taken("email")),
         }
@@ -176,13 +176,13 @@ impl AccessDirectory<'_> {
         account: AccountId,
         id: UserId,
     ) -> Result<Option<User>, DirectoryError> {
-        Ok(USERS.row(account, id).get(self.directory.store()).await?)
+        Ok(USERS.row(account, id).get(self.store()).await?)
     }
 
     /// Returns the users of an account, oldest first.
     #[boxed]
     pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
-        Ok(USERS.scan(account).all(self.directory.store()).await?)
+        Ok(USERS.scan(account).all(self.store()).await?)
     }
 
     /// Changes a user. Their sessions end if they are disabled or unlinked, or get a new password.
@@ -221,11 +221,7 @@ impl AccessDirectory<'_> {
             user.generation += u64::from(hash.is_some() || user.disabled || unlink.is_some());
             Ok::<_, DirectoryError>(Change::Put(Vec::from_iter(unlink)))
         };
-        Ok(USERS
-            .row(account, id)
-            .update(self.directory.store(), put)
-            .await?
-            .1)
+        Ok(USERS.row(account, id).update(self.store(), put).await?.1)
     }
 
     /// Removes a user with their sessions, and frees their email address.
@@ -243,13 +239,10 @@ impl AccessDirectory<'_> {
             writes.extend(link_deletion(user));
             Ok::<_, DirectoryError>(Change::Delete(writes))
         };
-        let (user, _) = USERS
-            .row(account, id)
-            .update(self.directory.store(), delete)
-            .await?;
+        let (user, _) = USERS.row(account, id).update(self.store(), delete).await?;
         let sessions = self.ended_sessions(id, 0).await?;
         if !sessions.is_empty() {
-            self.directory.store().write(sessions).await?;
+            self.store().write(sessions).await?;
         }
         Ok(user)
     }
@@ -257,7 +250,7 @@ impl AccessDirectory<'_> {
     #[boxed]
     pub async fn user_of_email(&self, email: &str) -> Result<Option<User>, DirectoryError> {
         let row = EMAILS.row(normal_email(email), ());
-        match row.get(self.directory.store()).await? {
+        match row.get(self.store()).await? {
             Some((account, user)) => self.user(account, user).await,
             None => Ok(None),
         }

@@ -13,7 +13,7 @@ use zajil_storage::StoreError;
 use zajil_tasks::{Tasks, boxed};
 
 use super::{HASHES, KEYS};
-use crate::directory::access::AccessDirectory;
+use crate::directory::Directory;
 use crate::directory::accounts::ACCOUNTS;
 use crate::directory::records::ApiKey;
 use crate::directory::{AuthError, secret};
@@ -73,7 +73,7 @@ impl KeyCache {
     }
 }
 
-impl AccessDirectory<'_> {
+impl Directory {
     /// Returns the key with this text, if it is valid now and from this address.
     ///
     /// # Errors
@@ -90,11 +90,10 @@ impl AccessDirectory<'_> {
         }
         let hash = secret::hash(text);
         let read = || {
-            let (directory, is_well_formed) =
-                (self.directory.clone(), secret::is_well_formed(text));
-            async move { directory.access().read_key(hash, is_well_formed).await }
+            let (directory, is_well_formed) = (self.clone(), secret::is_well_formed(text));
+            async move { directory.read_key(hash, is_well_formed).await }
         };
-        let cached = self.directory.inner.keys.known.find(&hash, read).await?;
+        let cached = self.inner.keys.known.find(&hash, read).await?;
         let cached = cached.ok_or(AuthError::Invalid)?;
         let key = &cached.key;
         let has_expired = [cached.expires_at, key.expires_at]
@@ -120,10 +119,7 @@ impl AccessDirectory<'_> {
         hash: [u8; 32],
         is_well_formed: bool,
     ) -> Result<Option<Arc<CachedKey>>, StoreError> {
-        let (unknown, now) = (
-            &self.directory.inner.keys.unknown,
-            self.directory.inner.clock.mono(),
-        );
+        let (unknown, now) = (&self.inner.keys.unknown, self.inner.clock.mono());
         if !is_well_formed || unknown.get(&hash).is_some_and(|until| now < until) {
             return Ok(None);
         }
@@ -137,10 +133,7 @@ impl AccessDirectory<'_> {
         if expires_at.is_none() && key.hash != hash {
             return Ok(None);
         }
-        let account = ACCOUNTS
-            .row((), key.account)
-            .get(self.directory.store())
-            .await?;
+        let account = ACCOUNTS.row((), key.account).get(self.store()).await?;
         let cap = account.as_ref().and_then(|account| account.max_rate_limit);
         key.rate_limit = key.rate_limit.min(cap.unwrap_or(u64::MAX));
         let cached = Arc::new(CachedKey {
@@ -152,8 +145,8 @@ impl AccessDirectory<'_> {
     }
 
     async fn key_of_hash(&self, hash: &[u8; 32]) -> Result<Option<ApiKey>, StoreError> {
-        match HASHES.row(*hash, ()).get(self.directory.store()).await? {
-            Some((account, id)) => KEYS.row(account, id).get(self.directory.store()).await,
+        match HASHES.row(*hash, ()).get(self.store()).await? {
+            Some((account, id)) => KEYS.row(account, id).get(self.store()).await,
             None => Ok(None),
         }
     }
@@ -166,12 +159,11 @@ impl AccessDirectory<'_> {
         {
             return;
         }
-        let Ok(permit) = Arc::clone(&self.directory.inner.keys.writing).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&self.inner.keys.writing).try_acquire_owned() else {
             return;
         };
-        let mono = self.directory.inner.clock.mono();
+        let mono = self.inner.clock.mono();
         if !self
-            .directory
             .inner
             .keys
             .used
@@ -179,11 +171,10 @@ impl AccessDirectory<'_> {
         {
             return;
         }
-        let (directory, account, id) = (self.directory.clone(), key.account, key.id);
-        self.directory.inner.tracker.spawn(async move {
+        let (directory, account, id) = (self.clone(), key.account, key.id);
+        self.inner.tracker.spawn(async move {
             let _permit = permit;
             let noted = directory
-                .access()
                 .change_key(account, id, |key| {
                     key.last_used_at = key.last_used_at.max(Some(now));
                     Ok(Vec::new())

@@ -209,15 +209,12 @@ async fn change(
     let columns = columns::check(body.columns.take())?;
     let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
-    let before = call.contacts().get(call.account, id).await?;
-    if let Some((before, group)) = before.as_ref().zip(change.group_id) {
+    if let Some(group) = change.group_id
+        && let Some(before) = call.contacts().get(call.account, id).await?
+    {
         call.warn(before.warning_of_other_groups(group));
     }
     let contact = call.contacts().update(call.account, id, change).await?;
-    if let Some(before) = before {
-        let altered = contact.altered_columns(&before);
-        call.warn(call.batches().warn_of_change(call.account, &altered).await);
-    }
 
     Ok(show_contact(contact))
 }

@@ -125,17 +125,6 @@ impl Contact {
         name.into_iter().chain(label).chain(self.columns.iter())
     }
 
-    /// Returns the columns in which the contact differs from an earlier state.
-    pub fn altered_columns<'c>(&'c self, before: &'c Self) -> Vec<&'c str> {
-        let lost = before
-            .cells()
-            .filter(|(name, _)| self.cell(name).is_empty());
-        let names = self.cells().chain(lost).map(|(name, _)| name);
-        names
-            .filter(|name| self.cell(name) != before.cell(name))
-            .collect()
-    }
-
     /// Returns an empty text if the contact lacks the column.
     pub fn cell(&self, column: &str) -> &str {
         let text = match column {

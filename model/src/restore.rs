@@ -197,7 +197,12 @@ pub fn carried_outcomes(
         merged.apply(outcome.event, outcome.at);
     }
     let has_new_result = merged.results.since(restored.results).next().is_some();
-    if merged.status != restored.status || has_new_result || merged.days != restored.days {
+    let has_new_text = merged.has_changed_text != restored.has_changed_text;
+    if merged.status != restored.status
+        || has_new_result
+        || has_new_text
+        || merged.days != restored.days
+    {
         outcomes
     } else {
         Vec::new()
@@ -224,6 +229,8 @@ fn outcomes_of(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome
         MessageEvent::Acked
     };
     let events = [
+        old.has_changed_text
+            .then_some((now, MessageEvent::TextChanged)),
         sent_at.map(|at| (at, ack)),
         old.delivered_at.map(|at| (at, MessageEvent::Delivered)),
         old.read_at.map(|at| (at, MessageEvent::Read)),

@@ -10,7 +10,7 @@ use zajil_model::batch::BatchRecord;
 use zajil_model::batch::cohort::{Cohort, LanguageIndex};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard};
 use zajil_model::message::lifecycle::{MessageState, Status};
-use zajil_model::message::{Chunk, Message};
+use zajil_model::message::{Chunk, Message, MessageRef};
 use zajil_model::people::address::Address;
 use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_model::reports::results::ResultCounts;
@@ -42,6 +42,10 @@ impl MessageRecord {
 
     pub fn message(&self) -> &Message {
         &self.chunk.messages[self.index as usize]
+    }
+
+    pub fn to_ref(&self) -> MessageRef {
+        MessageRef::new(Arc::clone(&self.chunk), self.index).expect("a record is in its chunk")
     }
 
     /// Returns the row of which this message is a copy, or else its own id.

@@ -5,11 +5,14 @@
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::changed_texts::{self, CHANGED_TEXTS};
 use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable, decode, encode};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Message;
 use zajil_model::people::address::Address;
-use zajil_storage::{ListFilter, ListRequest, MessageQueries, RowWrite, StoreError, Table};
+use zajil_storage::{
+    ListFilter, ListRequest, MessageQueries, MessageRecord, RowWrite, StoreError, Table,
+};
 use zajil_tasks::boxed;
 
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, store};
@@ -113,6 +116,12 @@ impl CellReader {
         }))
     }
 
+    /// Returns the values that messages were sent with, if their contacts had changed.
+    #[boxed]
+    pub async fn changed(&self, rows: &[MessageRecord]) -> Result<Vec<Option<Cells>>, StoreError> {
+        changed_cells(&self.batches, rows).await
+    }
+
     /// Lets the reader hand out all cells once more.
     pub const fn rewind(&mut self) {
         self.page = None;
@@ -191,11 +200,29 @@ impl Batches {
                         found.push((batch, cells));
                     }
                 }
+                let changed = page
+                    .messages
+                    .iter()
+                    .zip(changed_cells(self, &page.messages).await?);
+                found.extend(changed.filter_map(|(row, cells)| row.chunk.queue.batch().zip(cells)));
                 let Some(next) = page.next else { break };
                 request.before = Some(next);
             }
         }
         Ok(found)
+    }
+
+    pub(super) async fn delete_changed_texts(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<(), StoreError> {
+        let rows = self.cell_pages(self.cells(record).await?.batch).await? * PAGE_ROWS;
+        for page in 0..rows.div_ceil(changed_texts::PAGE_ROWS) {
+            CHANGED_TEXTS
+                .delete_partition(self.store(), (record.id, page))
+                .await?;
+        }
+        Ok(())
     }
 
     pub(super) async fn delete_cells(&self, batch: BatchId) -> Result<(), StoreError> {
@@ -220,6 +247,16 @@ impl Batches {
             rows: FxHashMap::default(),
         }
     }
+}
+
+async fn changed_cells(
+    batches: &Batches,
+    rows: &[MessageRecord],
+) -> Result<Vec<Option<Cells>>, StoreError> {
+    let texts = changed_texts::read(batches.store(), rows)
+        .await?
+        .into_iter();
+    Ok(texts.map(|text| Some(text?.cells)).collect())
 }
 
 impl Piece {

@@ -1,11 +1,9 @@
-//! Checks the rows of a batch against its audience and its exclusions, as they are now.
+//! Checks all waiting rows of a batch, by the verdict that each gets again at its [turn](crate::turn).
 //!
 //! A check is a task of the batch's actor. It stores nothing but the outcomes of the rows that it
-//! skips, and the rows of new members and of changed contacts. So it can be ended at any point and
-//! begun again, which happens after an error, a takeover, and every change of the batch. Only a
-//! complete check is noted in the batch, and the instances hold the rows back while that note is
-//! missing or too old. An instance has the note removed when its rows are about to leave after a
-//! wait.
+//! skips, and the rows of new members. So it can be ended at any point and begun again, which happens
+//! after an error, a takeover, and every change of the batch. Only a complete check is noted in the
+//! batch, and the instances hold the rows back while that note is missing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,15 +24,10 @@ use super::actor::{BatchActor, BatchMsg};
 use super::{BatchError, BatchRecord, BatchShared, BatchView, Batches};
 use zajil_model::batch::machine::Event;
 
-mod apply;
 mod findings;
-mod gaps;
-mod members;
-mod renew;
-mod values;
 
-/// Maximum number of checks that run on a node at a time. Each needs 100 to 200 bytes for every
-/// row of its batch. There are several, so that a long check does not delay the start of small ones.
+/// Maximum number of checks that run on a node at a time. Each needs up to 50 bytes for every row
+/// of its batch and of the earlier ones. There are several, so that a long check does not delay the start of small ones.
 pub(super) const MAX_CONCURRENT_CHECKS: usize = 4;
 
 /// Pauses before a failed check begins again. It may read millions of rows each time.
@@ -59,11 +52,11 @@ pub struct CheckProgress {
 }
 
 owner_request!(
-    /// Asks the owner of a batch for another check. The instance repeats this until one begins.
-    pub struct CheckAgain {
+    /// Asks for the check that ends an overdue brake. The instance repeats this until one begins.
+    pub struct EndWait {
         pub account: AccountId,
         pub id: BatchId,
-        /// Until when the check lasts that the instance knows.
+        /// When the last check began that the instance knows.
         pub seen: Timestamp,
     }
 
@@ -72,7 +65,7 @@ owner_request!(
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<(), BatchError> {
         let open = batches.find(self.account, self.id).await?;
-        let job = BatchMsg::Command(Event::CheckAgain(self.seen).into());
+        let job = BatchMsg::Command(Event::EndWait(self.seen).into());
         open.actor.send_message(job).ok();
         Ok(())
     }
@@ -103,7 +96,7 @@ impl Batches {
         let shared = &self.find(account, id).await?.shared;
         let has_ended = || {
             let has_failed = shared.check.lock().error.is_some();
-            has_failed || !shared.record().needs_check(self.0.ports.clock.now())
+            has_failed || !shared.record().awaits_check()
         };
         // If the check takes longer, the view shows its progress.
         timeout(PATIENCE, wait_until(LOOK_INTERVAL, has_ended))
@@ -121,10 +114,7 @@ impl BatchActor {
         running: &mut Option<RunningCheck>,
     ) {
         let record = self.shared.record();
-        let (revision, is_needed) = (
-            record.life().revision,
-            record.needs_check(self.ports.clock.now()),
-        );
+        let (revision, is_needed) = (record.life().revision, record.awaits_check());
         running
             .take_if(|check| !is_needed || check.revision != revision || check.task.is_finished());
         if is_needed
@@ -177,17 +167,21 @@ impl Check {
             limit = max_people;
         }
         let findings = Box::pin(self.read_findings()).await?;
-        let counts = findings.counts();
-        let people = counts.recipients + counts.unclear + counts.lost_outcomes;
-        let refusal = TooManyPeople::of(people, limit);
-        let pause = life.pause_by_check(counts, findings.values.check);
+        let rows = findings.tally;
+        let are_groups_empty = rows.left_groups > 0 && self.are_groups_empty().await?;
+        let pause = life.pause_by_check(rows, are_groups_empty);
+        let new_members = findings.new_members.len() as u64;
+        let people = rows.to_send + rows.suspects() + new_members;
+        let refusal = TooManyPeople::of(people - rows.left_groups, limit);
         if refusal.is_none() && pause.is_none() {
-            Box::pin(self.skip_rows(&findings)).await?;
-            Box::pin(self.renew_rows(&findings)).await?;
+            // Those who come back must not take the batch above its limit.
+            let spares_suspects =
+                life.spares_suspects(rows) && TooManyPeople::of(people, limit).is_none();
+            Box::pin(self.skip_rows(&findings, spares_suspects)).await?;
         }
         // New members are added only at the start, so a pause must not lose them.
         if refusal.is_none() {
-            Box::pin(self.add_new_members(findings)).await?;
+            Box::pin(self.add_new_members(findings.new_members)).await?;
         }
         Ok(Checked {
             revision: life.revision,

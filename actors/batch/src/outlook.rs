@@ -10,7 +10,6 @@ use zajil_model::instance::Instance;
 use zajil_model::instance::verdict::{MessageFacts, NumberFacts, Position, explain};
 use zajil_model::instance::wait::WaitStatus;
 use zajil_model::message::lifecycle::Status;
-use zajil_model::time::Timestamp;
 use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
@@ -66,14 +65,13 @@ impl Outlooks {
         record: &BatchRecord,
         totals: &Totals,
         zones: &UnsettledZones,
-        now: Timestamp,
     ) -> Vec<PartWait> {
         if record.life().state.is_ended() {
             return Vec::new();
         }
         let part = |(instance, counts): &(InstanceId, StatusCounts)| {
             let outlook = self.of(*instance).map(|(_, outlook)| outlook);
-            let wait = wait_of(record, outlook, counts, now)?;
+            let wait = wait_of(record, outlook, counts)?;
             let error = outlook.and_then(|outlook| outlook.error.clone());
             let closed = zones.parts.get(instance).and_then(|part| part.closed);
             let closed = closed
@@ -88,8 +86,8 @@ impl Outlooks {
                 closed_zones.is_none_or(|part| !part.closed_zones.contains(&rows.cohort.zone()))
             };
             for (language, held) in outlook.iter().flat_map(|outlook| &outlook.held_languages) {
-                let own = wait_of(record, Some(held), counts, now)
-                    .filter(|own| own.hold() != wait.hold());
+                let own =
+                    wait_of(record, Some(held), counts).filter(|own| own.hold() != wait.hold());
                 let open = backlogs(totals, *instance, *language).filter(is_open);
                 let rows = open.map(|cohort| cohort.unsettled).sum();
                 apart.extend(own.map(|own| {
@@ -178,7 +176,6 @@ fn wait_of(
     record: &BatchRecord,
     outlook: Option<&PartOutlook>,
     counts: &StatusCounts,
-    now: Timestamp,
 ) -> Option<WaitStatus> {
     let Some(outlook) = outlook else {
         let unreachable = NumberFacts {
@@ -191,7 +188,7 @@ fn wait_of(
     if let Some(until) = outlook.reports_until.filter(|_| are_all_submitted) {
         return wait_at(record, Position::AwaitsReport(until));
     }
-    if record.awaits_check(now) {
+    if record.awaits_check() {
         return wait_at(record, Position::AwaitsCheck);
     }
     let position = match (record.life().state, record.start_at()) {

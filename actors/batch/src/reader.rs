@@ -1,17 +1,19 @@
-//! Lets an instance read the state of a batch, request a check of its audience, and find the
-//! originals of its rows.
+//! Lets an instance read the state of a batch, have its rows judged, and find their originals.
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use zajil_actors_records::batch_parts::{Originals, PartState, StoredBatches};
+use zajil_actors_records::batch_parts::{JudgedRow, Originals, PartState, StoredBatches};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::message::MessageRef;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use super::attempts::originals::OriginalSearch;
-use super::check::CheckAgain;
+use super::check::EndWait;
+use super::turn::RowJudge;
 use super::{Batches, BatchesInner, store};
 
 /// Exists before the instances do, and gets the batches once those have started.
@@ -49,11 +51,23 @@ impl StoredBatches for BatchReader {
         store::part_state(&*self.node.store, batch, instance).await
     }
 
-    fn check_again(&self, account: AccountId, id: BatchId, seen: Timestamp) {
+    async fn judge(&self, rows: &[MessageRef]) -> Result<Vec<JudgedRow>, Problem> {
+        let first = rows.first().map(MessageRef::chunk);
+        let Some((account, id)) =
+            first.and_then(|chunk| Some((chunk.account, chunk.queue.batch()?)))
+        else {
+            return Ok(Vec::new());
+        };
+        let batches = self.batches()?;
+        let record = batches.record(account, id).await?;
+        Ok(RowJudge::new(&batches, &record).await?.judge(rows).await?)
+    }
+
+    fn end_wait(&self, account: AccountId, id: BatchId, seen: Timestamp) {
         let (node, batches) = (Arc::clone(&self.node), self.batches());
         let ask = async move {
             if let Ok(batches) = batches {
-                let request = CheckAgain { account, id, seen };
+                let request = EndWait { account, id, seen };
                 // Ignore an error: the instance asks again.
                 node.shard_router
                     .execute(id.shard(), request, &batches)

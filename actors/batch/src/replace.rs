@@ -12,7 +12,6 @@
 use std::sync::Arc;
 
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::auto_pause::{PauseCause, PauseRule};
 use zajil_model::batch::machine::ReplaceStep;
 use zajil_model::batch::machine::Revision;
 use zajil_model::batch::order::Predecessor;
@@ -50,11 +49,6 @@ impl Batches {
         id: Option<BatchId>,
         revision: Revision,
     ) -> Result<PlannedBatch, BatchError> {
-        let rule = view.record.pause_cause().map(PauseCause::shown_rule);
-        if revision.resumes && rule == Some(PauseRule::InvalidValues) {
-            // The copy would refuse most rows, and correcting their contacts would come too late.
-            return Err(view.record.why_paused().into());
-        }
         let id = self.new_id(id).await?;
         Ok(PlannedBatch::revised(
             &view.record,

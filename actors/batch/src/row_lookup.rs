@@ -1,15 +1,18 @@
 //! Finds messages among the first rows of a batch, for a test send.
 
+use zajil_model::batch::turn::CurrentText;
+use zajil_model::message::MessageRef;
 use zajil_model::problem;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
 use super::list_order::row_of;
+use super::turn::RowJudge;
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
 
 impl Batches {
     /// Returns the message of a row. Without `row`, returns the first message of each language in the
-    /// first block.
+    /// first block. Each has the current values of its contact.
     ///
     /// # Errors
     /// `Field` if there is none.
@@ -18,7 +21,7 @@ impl Batches {
         &self,
         record: &BatchRecord,
         row: Option<u32>,
-    ) -> Result<Vec<MessageRecord>, BatchError> {
+    ) -> Result<Vec<MessageRef>, BatchError> {
         let mut messages = self.in_list_order(record);
         while let Some(message) = messages.next().await? {
             let number = row_of(&message);
@@ -29,7 +32,7 @@ impl Batches {
                     found.sort_by_key(|message| message.chunk.queue.language());
                     found.dedup_by_key(|message| message.chunk.queue.language());
                 }
-                return Ok(found);
+                return self.with_current_values(record, &found).await;
             }
             if number.is_none() || number > row {
                 break;
@@ -40,5 +43,25 @@ impl Batches {
             Some(_) => problem::row_without_message().in_field("row"),
         };
         Err(BatchError::Field(message.at("row")))
+    }
+
+    async fn with_current_values(
+        &self,
+        record: &BatchRecord,
+        rows: &[MessageRecord],
+    ) -> Result<Vec<MessageRef>, BatchError> {
+        let rows = Vec::from_iter(rows.iter().map(MessageRecord::to_ref));
+        let texts = RowJudge::new(self, record)
+            .await?
+            .current_texts(&rows)
+            .await?;
+        let current = |(row, text): (MessageRef, _)| match text {
+            CurrentText::Same => Ok(row),
+            CurrentText::Changed(text) => Ok(row.with_message(row.message().with_text(&text))),
+            CurrentText::Invalid => {
+                Err(BatchError::Field(problem::test_values_invalid().at("row")))
+            }
+        };
+        rows.into_iter().zip(texts).map(current).collect()
     }
 }

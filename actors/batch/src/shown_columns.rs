@@ -114,7 +114,7 @@ impl ShownColumns {
     /// Returns `None` if all cells of such a row are shown.
     fn limits_of(&self, from: Option<SourceKind>, is_copy: bool) -> Option<&UsedColumns> {
         self.0.as_deref().filter(|used| match from {
-            Some(SourceKind::Group) => true,
+            Some(SourceKind::Group | SourceKind::BatchOfContacts) => true,
             Some(SourceKind::Batch) => used.follows_contacts,
             None => is_copy && used.follows_contacts,
         })

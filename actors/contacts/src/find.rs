@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use zajil_model::contacts::recount::COUNT_PARTS;
 use zajil_model::contacts::{Contact, notations};
 use zajil_model::id::{AccountId, ContactId};
@@ -11,9 +11,8 @@ use zajil_model::people::phone::Phone;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use crate::Contacts;
 use crate::rows::{COUNTS, partitions, phone_owners};
-use crate::scan::DENSE;
-use crate::{Contacts, SEARCH_ROWS};
 
 impl Contacts {
     #[boxed]
@@ -59,36 +58,6 @@ impl Contacts {
         person: &[Address],
     ) -> Result<Vec<Contact>, StoreError> {
         self.with_phones(account, &phones_of(person)).await
-    }
-
-    /// Returns those of the numbers that no contact has. For a large share of the contacts, one
-    /// pass over all of them is cheaper than looking each number up.
-    #[boxed]
-    pub async fn phones_without_contact(
-        &self,
-        account: AccountId,
-        mut phones: FxHashSet<Phone>,
-    ) -> Result<FxHashSet<Phone>, StoreError> {
-        if phones.is_empty() {
-            return Ok(phones);
-        }
-        if phones.len() as u64 * DENSE < self.count(account).await? {
-            for page in Vec::from_iter(phones.clone()).chunks(SEARCH_ROWS) {
-                let all = Vec::from_iter(page.iter().copied().flat_map(notations));
-                let owners = phone_owners(self.store(), account, &all).await?;
-                for (phone, _) in all.iter().zip(owners).filter(|(_, id)| id.is_some()) {
-                    for notation in notations(*phone) {
-                        phones.remove(&notation);
-                    }
-                }
-            }
-        } else {
-            let mut all = partitions::all(self.store(), account, None, SEARCH_ROWS).await?;
-            while let Some((_, contact)) = all.next().await? {
-                phones.remove(&contact.phone);
-            }
-        }
-        Ok(phones)
     }
 
     #[boxed]

@@ -15,7 +15,7 @@ use crate::{Contacts, SEARCH_ROWS};
 
 /// A group with at least one in this many contacts is read in a pass over all of them. That is
 /// cheaper than looking each member up.
-pub(crate) const DENSE: u64 = 4;
+const DENSE: u64 = 4;
 
 /// Reads the contacts of an account or of one of its groups, newest first.
 #[derive(derive_more::Debug)]

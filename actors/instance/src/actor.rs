@@ -120,7 +120,6 @@ mod queue_reader;
 mod read_ahead;
 mod read_tracker;
 mod record;
-pub(crate) mod renewal;
 mod requests;
 mod scheduled_messages;
 mod session;

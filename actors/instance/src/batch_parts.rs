@@ -2,11 +2,8 @@
 
 use std::sync::Arc;
 
-use zajil_actors_records::batch_parts::{
-    BatchInstances, PartContent, PartOutlook, PartState, RenewedRows,
-};
+use zajil_actors_records::batch_parts::{BatchInstances, PartContent, PartOutlook, PartState};
 use zajil_actors_records::media::upload_ahead::UploadAhead;
-use zajil_actors_runtime::EngineError;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::instance::first_contacts::FirstContactUsage;
@@ -17,7 +14,6 @@ use zajil_tasks::boxed;
 
 use super::Instances;
 use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
-use super::commands::renew::RenewRows;
 
 #[boxed]
 impl BatchInstances for Instances {
@@ -71,11 +67,6 @@ impl BatchInstances for Instances {
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
         self.skip(instance, rows).await
-    }
-
-    async fn renew_rows(&self, instance: InstanceId, rows: RenewedRows) -> Result<(), Problem> {
-        let renewed = self.ask_owner(instance, RenewRows { instance, rows }).await;
-        Ok(renewed.map_err(EngineError::from)??)
     }
 
     async fn part_state(

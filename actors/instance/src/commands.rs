@@ -27,7 +27,6 @@ pub mod pairing;
 pub mod parts;
 pub mod purge;
 pub mod remove;
-pub mod renew;
 pub mod session;
 pub mod skip;
 pub mod skip_wait;

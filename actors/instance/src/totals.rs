@@ -94,6 +94,7 @@ impl InstanceTotals {
             | MessageEvent::Read
             | MessageEvent::Cancelled
             | MessageEvent::Dated { .. }
+            | MessageEvent::TextChanged
             | MessageEvent::Discarded
             | MessageEvent::Suppressed => return,
         };

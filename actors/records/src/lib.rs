@@ -5,6 +5,7 @@
 
 pub mod audit;
 pub mod batch_parts;
+pub mod changed_texts;
 pub mod channel;
 pub mod channel_management;
 pub mod directory;

@@ -175,6 +175,7 @@ impl Metrics {
             | MessageEvent::Scheduled(_)
             | MessageEvent::Due
             | MessageEvent::Dated { .. }
+            | MessageEvent::TextChanged
             | MessageEvent::Discarded => {}
         }
     }

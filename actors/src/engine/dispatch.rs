@@ -103,7 +103,7 @@ requests! {
     daily_limit::holdings::RecallBlocks,
     callbacks::opt_outs::standby::HoldReplies,
     batch::review::ReviewTemplate,
-    batch::check::CheckAgain,
+    batch::check::EndWait,
     instance::commands::obstacle::GetObstacle,
     batch::group_deletion::ReleaseGroup,
     batch::order::request::PlaceOrder,
@@ -114,7 +114,6 @@ requests! {
     contacts::writer::WriteContacts,
     callbacks::forward::ReportStatuses,
     channel::sent_ids::ReadDeferredRow,
-    instance::commands::renew::RenewRows,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

@@ -6,6 +6,7 @@ use rand::TryRng;
 use rand::rngs::SysRng;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use zajil_actors_records::changed_texts::WithChangedTexts;
 use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_model::id::Shard;
 use zajil_model::message::wa_id::WaIdKey;
@@ -253,7 +254,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     if let Some(hold) = hold {
         Box::pin(begin_hold(store, hold, &tables::with_carry())).await?;
     }
-    Ok(NodeContext::new(NodePorts {
+    let mut node = NodeContext::new(NodePorts {
         store: ports.store.clone(),
         clock: ports.clock.clone(),
         cluster_access: ports.cluster_access.clone(),
@@ -261,7 +262,12 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         wa_key: wa_key(store).await?,
         is_sending_held: hold.is_some(),
         seed: ports.seed,
-    }))
+    });
+    node.queries = Arc::new(WithChangedTexts {
+        accepted: node.queries,
+        store: ports.store.clone(),
+    });
+    Ok(node)
 }
 
 /// Also opens the batches that are running or have a start time.
@@ -276,6 +282,7 @@ async fn start_batches(
         rows: node.store.clone(),
         log: node.store.clone(),
         queries: node.queries.clone(),
+        as_accepted: node.store.clone(),
         clock: node.clock.clone(),
         clocks: node.clocks.clone(),
         ids: node.ids(),

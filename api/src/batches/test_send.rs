@@ -5,7 +5,7 @@ use zajil_actors::idempotency::Ticket;
 use zajil_contract::batches::{TestBatch, TestMessage};
 use zajil_contract::validate::{ValidationReport, field};
 use zajil_model::id::InstanceId;
-use zajil_model::message::{Lane, Message};
+use zajil_model::message::{Lane, Message, MessageRef};
 use zajil_model::people::address::Address;
 use zajil_model::problem;
 
@@ -30,8 +30,8 @@ pub(super) async fn test_batch(call: &Call<TestBatch>) -> Answer<Reply<Vec<TestM
     let recipients = read_recipients(call, &record, &body.recipients.0, report).await?;
     let row = body.row.map(|row| row.0);
     let found = call.batches().messages_to_test(&record, row).await?;
-    let sender = found[0].chunk.instance;
-    let rows = Vec::from_iter(found.iter().map(|row| row.message()));
+    let sender = found[0].chunk().instance;
+    let rows = Vec::from_iter(found.iter().map(MessageRef::message));
     Box::pin(send_test(call, ticket, &record, &recipients, sender, &rows)).await
 }
 

@@ -16,7 +16,6 @@ use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::reports::results::MessageResult;
-use zajil_model::time::Timestamp;
 
 use super::results::{ButtonLabels, show_language_results};
 use super::troubles::{show_batch_pause, show_batch_wait, show_failed_rows};

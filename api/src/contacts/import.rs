@@ -124,8 +124,6 @@ async fn run(
         }
         contacts.note_asked_columns(account, decided).await?;
     }
-    let changed = writer.counts.altered_columns();
-    call.warn(call.batches().warn_of_import(account, &changed).await?);
     let is_confirmed = request.unrecorded_noes.is_some();
     let answers = noes::show(&writer.counts, &asked, &import.columns, is_confirmed);
     finish(call, mode, import, reader, writer.counts, answers, &list)

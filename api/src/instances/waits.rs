@@ -6,6 +6,7 @@ use zajil_actors::batch::BatchRecord;
 use zajil_contract::instances::{HoldShown, Wait};
 use zajil_contract::time::optional_time;
 use zajil_contract::words::WaitCause;
+use zajil_model::batch::turn::brake::{BRAKE_PATIENCE, BrakeCause};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::hold::{HeldContent, Hold, Holds};
 use zajil_model::instance::wait::{WaitDetail, WaitReason, WaitStatus};
@@ -131,6 +132,9 @@ pub(super) fn cause(wait: &WaitStatus) -> WaitCause {
         Some(WaitDetail::Node) => WaitCause::Node,
         Some(WaitDetail::Retry) => WaitCause::Retry,
         Some(WaitDetail::Clock) => WaitCause::ClockJump,
+        Some(WaitDetail::Brake(BrakeCause::LeftAudience)) => WaitCause::RecipientsMissing,
+        Some(WaitDetail::Brake(BrakeCause::InvalidValues)) => WaitCause::ValuesInvalid,
+        Some(WaitDetail::Brake(BrakeCause::Unreadable)) => WaitCause::ContactsUnread,
     }
 }
 
@@ -158,6 +162,7 @@ fn sentence(wait: &WaitStatus) -> Problem {
         (Some(WaitDetail::Node), _) => problem::waits_for_node(),
         (Some(WaitDetail::Retry), _) => problem::waits_for_retry(),
         (Some(WaitDetail::Clock), _) => problem::waits_for_clock(),
+        (Some(WaitDetail::Brake(cause)), _) => explain_brake(*cause).0,
         (None, WaitReason::Pace) => problem::at_own_pace(),
         (None, WaitReason::Order) => problem::waits_in_order(),
         (None, WaitReason::Offline) => problem::offline(),
@@ -177,9 +182,26 @@ fn remedy(wait: &WaitStatus, advice: impl Fn(Failure) -> Advice) -> Option<Probl
         (Some(WaitDetail::Repeats), _) => Some(problem::skip_wait()),
         (Some(WaitDetail::DiskFull), _) => Some(problem::free_disk()),
         (Some(WaitDetail::CallbacksStopped), _) => Some(problem::repair_callbacks()),
+        (Some(WaitDetail::Brake(cause)), _) => Some(explain_brake(*cause).1),
         (None, WaitReason::Offline) => Some(problem::see_instance()),
         (None, WaitReason::Paused) => Some(problem::start_or_resume()),
         _ => None,
+    }
+}
+
+/// Returns the sentence and the remedy.
+fn explain_brake(cause: BrakeCause) -> (Problem, Problem) {
+    let minutes = BRAKE_PATIENCE.as_secs() / 60;
+    match cause {
+        BrakeCause::LeftAudience => (
+            problem::waits_for_members(minutes),
+            problem::restore_members(),
+        ),
+        BrakeCause::InvalidValues => (
+            problem::waits_for_values(minutes),
+            problem::correct_values(),
+        ),
+        BrakeCause::Unreadable => (problem::contacts_unread(), problem::see_status()),
     }
 }
 

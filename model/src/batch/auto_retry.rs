@@ -134,6 +134,7 @@ mod tests {
         let retry_of = generation.map(|generation| RetryOf {
             once_left_out: 0,
             once_unknown: 0,
+            is_automatic: true,
             batch: BatchId::new(1).unwrap(),
             generation,
             not_before: minute(0),

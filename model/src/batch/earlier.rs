@@ -2,6 +2,7 @@
 
 use super::BatchRecord;
 use super::audience::{FilteredAudience, Inherited};
+use super::auto_pause::PauseRule;
 
 impl BatchRecord {
     /// Whether a copy or an edit has begun without an order, as those of version 0.6 do.
@@ -9,6 +10,11 @@ impl BatchRecord {
         let is_unfinished = self.has_partial_copy() || self.replaces().is_some();
         let is_explained = self.order.is_some() || self.copy_failure.is_some();
         is_unfinished && !is_explained && !self.life.state.is_ended()
+    }
+
+    /// Whether version 0.8 or earlier has paused the batch because its contacts had changed.
+    pub fn is_paused_by_values(&self) -> bool {
+        self.pause_cause.map(|cause| cause.shown_rule()) == Some(PauseRule::ValuesChanged)
     }
 
     /// Whether version 0.5 or earlier has stored the batch, and it has yet to take its template.

@@ -53,8 +53,8 @@ pub enum Event {
     TemplateRead(TemplateReview),
     /// A check of the audience has ended.
     Checked(Checked),
-    /// Rows are about to leave after a wait. Their instance knows the check that lasts until then.
-    CheckAgain(Timestamp),
+    /// A [brake](super::turn::brake) is overdue. Its instance knows the check of this time.
+    EndWait(Timestamp),
     /// The start time has come.
     StartTime,
     /// Every row is settled.
@@ -171,7 +171,7 @@ impl BatchRecord {
                 review.apply(self, progress, now)?
             }
             Event::Checked(checked) => self.on_checked(*checked, now)?,
-            Event::CheckAgain(seen) => self.life.check_again(*seen),
+            Event::EndWait(seen) => self.life.end_wait(*seen),
             Event::StartTime => self.start_as_scheduled(progress, now)?,
             Event::Settled => self.life.on_tick(0, now),
             Event::TimedOut => self.life.on_tick(u64::MAX, now),
@@ -235,7 +235,7 @@ impl Event {
     fn is_always_stored(&self) -> bool {
         let is_routine = matches!(
             self,
-            Self::Settled | Self::TimedOut | Self::CheckAgain(_) | Self::TemplateRead(_)
+            Self::Settled | Self::TimedOut | Self::EndWait(_) | Self::TemplateRead(_)
         );
         self.notifies_instances() && !is_routine
     }

@@ -4,7 +4,6 @@ use super::auto_pause::PauseCause;
 use super::order::Start;
 use super::{BatchRecord, BatchState};
 use crate::problem::{self, Problem};
-use crate::time::Timestamp;
 
 /// The phases up to `Blocked` are those of a draft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +39,7 @@ pub enum Phase {
 }
 
 impl BatchRecord {
-    pub fn phase(&self, now: Timestamp) -> Phase {
+    pub fn phase(&self) -> Phase {
         match self.life.state {
             BatchState::Cancelled if self.replaced_by().is_some() => Phase::Replaced,
             BatchState::Cancelled => Phase::Cancelled,
@@ -48,15 +47,15 @@ impl BatchRecord {
             BatchState::Finished => Phase::Finished,
             _ if self.life.doubt.is_some() => Phase::Unconfirmed,
             BatchState::Paused => Phase::Paused(self.pause_cause),
-            BatchState::Running if self.awaits_check(now) => Phase::Checking,
+            BatchState::Running if self.awaits_check() => Phase::Checking,
             BatchState::Running => Phase::Sending,
             BatchState::Draft => self.phase_of_draft(),
         }
     }
 
     /// Returns `None` if the batch is sending, or has ended for good.
-    pub fn why_waiting(&self, now: Timestamp) -> Option<Problem> {
-        match self.phase(now) {
+    pub fn why_waiting(&self) -> Option<Problem> {
+        match self.phase() {
             Phase::TakingRows => Some(problem::campaign_takes_rows(self.id)),
             Phase::Copying => Some(problem::copy_unfinished(self.id)),
             Phase::CopyPaused => Some(problem::copy_paused(self.id)),

@@ -151,6 +151,9 @@ pub struct RetryOf {
     /// How many of its rows had been `unknown`. Stored from format 8 on.
     #[serde(default)]
     pub once_unknown: u64,
+    /// Whether Zajil has made the retry by itself. Set when its rows are copied.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_automatic: bool,
 }
 
 /// Returns the refusal of a retry after [`RETRY_WITHIN`].

@@ -6,6 +6,7 @@
 //!
 //! To add a reason for waiting, add a fact, a [`Cause`], and a line in [`verdict()`].
 
+use crate::batch::turn::brake::BrakeCause;
 use crate::instance::pace::CapWait;
 use crate::instance::wait::STALLED_AFTER;
 use crate::message::lifecycle::MessageEvent;
@@ -66,6 +67,7 @@ pub enum Cause {
     /// The channel has yet to repeat the callbacks that were missed.
     Repeats,
     DailyLimit,
+    Brake(BrakeCause),
     /// The message has yet to learn whether a count has a place for it.
     Asking(Count),
     Unreadable(Count),
@@ -111,6 +113,7 @@ pub fn verdict(number: &NumberFacts, message: &MessageFacts<'_>) -> Verdict {
         .map(Verdict::Wait)
         .or_else(|| in_count(Count::Original, message.original, Failure::ALREADY_SENT))
         .or_else(|| daily_limit(message).map(Verdict::Wait))
+        .or_else(|| contact(message))
         .or_else(|| in_count(Count::MarketingCap, message.marketing_cap, Failure::CAPPED))
         .or_else(|| is_next.then_some(Verdict::Send))
         .unwrap_or_else(|| Verdict::Wait(turn(number, message)))
@@ -217,6 +220,21 @@ fn daily_limit(message: &MessageFacts<'_>) -> Option<Wait> {
         Place::Unreadable => Some(Cause::Unreadable(Count::DailyLimit).into()),
         Place::Denied | Place::Unasked => None,
     }
+}
+
+/// Only a row that could leave is judged, so a group that is refilled at night loses nobody.
+fn contact(message: &MessageFacts<'_>) -> Option<Verdict> {
+    let is_next = message.position == Position::Next;
+    let wait = match (message.contact, message.skip, message.brake) {
+        (_, _, Some(cause)) if !is_next => Cause::Brake(cause).into(),
+        (Place::Unreadable, ..) => Cause::Unreadable(Count::Contact).into(),
+        (Place::Unasked, ..) if is_next => Cause::Asking(Count::Contact).into(),
+        (_, Some(reason), _) if is_next => {
+            return Some(Verdict::Settle(MessageEvent::Failed(Failure::of(reason))));
+        }
+        _ => Cause::SendingHours.until(Some(message.closed_until?)),
+    };
+    Some(Verdict::Wait(wait))
 }
 
 /// The database comes first, because a channel that needs it hangs with it.

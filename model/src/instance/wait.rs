@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::batch::turn::brake::BrakeCause;
 use crate::instance::hold::Hold;
 use crate::message::refusal::Reason;
 use crate::time::Timestamp;
@@ -86,6 +87,7 @@ pub enum WaitDetail {
     Retry,
     /// Batches wait until the node believes its clock again.
     Clock,
+    Brake(BrakeCause),
 }
 
 impl WaitStatus {
@@ -137,7 +139,15 @@ impl WaitStatus {
         match (self.reason, &self.detail) {
             (_, Some(WaitDetail::Hold(hold))) => hold.is_own_limit(),
             (_, Some(WaitDetail::AnswerLost)) => true,
-            (_, Some(WaitDetail::Stalled | WaitDetail::DiskFull | WaitDetail::CapUnread))
+            (
+                _,
+                Some(
+                    WaitDetail::Stalled
+                    | WaitDetail::DiskFull
+                    | WaitDetail::CapUnread
+                    | WaitDetail::Brake(_),
+                ),
+            )
             | (WaitReason::Offline | WaitReason::Paused, _) => false,
             _ => true,
         }

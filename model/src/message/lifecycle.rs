@@ -119,9 +119,11 @@ pub enum MessageEvent {
     HeldBack,
     /// Leaves the status as it is.
     Result(MessageResult),
-    /// A row with the current values of its contact takes the place of this one, which becomes
-    /// [discarded](MessageState::discarded). Stored from format 8 on.
+    /// Version 0.8 has replaced a row by one with the current values of its contact. The old row
+    /// becomes [discarded](MessageState::discarded).
     Discarded,
+    /// The next attempt has a [changed text](crate::batch::turn::ChangedText).
+    TextChanged,
     /// A carry-over brings the [days](CountedDays) on which the old store has counted the message.
     /// Stored from format 8 on.
     Dated {
@@ -166,6 +168,9 @@ pub struct MessageState {
     /// event, and is neither counted nor listed.
     #[serde(default)]
     pub discarded: bool,
+    /// Whether a [changed text](crate::batch::turn::ChangedText) is stored for the message.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_changed_text: bool,
     /// Why the message failed, or why its last attempt was refused.
     pub failure: Option<Failure>,
     pub first_attempt_at: Option<Timestamp>,
@@ -273,6 +278,7 @@ impl MessageState {
                 self.days.sent = sent.unwrap_or(self.days.sent);
                 self.days.billed = billed.unwrap_or(self.days.billed);
             }
+            MessageEvent::TextChanged => self.has_changed_text = true,
             MessageEvent::Discarded if before.is_settled() => {}
             MessageEvent::Discarded => {
                 self.settle(Status::Cancelled, false, None, at);

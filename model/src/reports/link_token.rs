@@ -8,11 +8,9 @@
 
 mod join;
 
-use std::sync::Arc;
-
 use crate::id::{ID_LIMIT, MessageId};
 use crate::message::wa_id::WaIdKey;
-use crate::message::{Chunk, Message, MessageRef, Payload};
+use crate::message::{Message, MessageRef, Payload};
 pub use join::join_query;
 
 /// The name of the placeholder. A column or a variable of this name takes precedence.
@@ -102,12 +100,7 @@ impl MessageRef {
         if !message.has_token {
             return self.clone();
         }
-        let chunk = Chunk {
-            first: self.id(),
-            messages: vec![message.with_token(&token_of(key, self.id()))],
-            ..**self.chunk()
-        };
-        Self::new(Arc::new(chunk), 0).expect("the chunk has one message")
+        self.with_message(message.with_token(&token_of(key, self.id())))
     }
 }
 

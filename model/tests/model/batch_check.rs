@@ -1,6 +1,7 @@
 //! Tests of when a batch needs a check of its audience, and of what a check's result does.
 
-use zajil_model::batch::check::Checked;
+use zajil_model::batch::check::{CheckPause, Checked};
+use zajil_model::batch::turn::Tally;
 use zajil_model::batch::{Batch, BatchState, CommandEffect};
 use zajil_model::time::Timestamp;
 
@@ -32,17 +33,63 @@ fn check_from_before_a_change_starts_nothing() {
         (batch.state, batch.started_at),
         (BatchState::Running, Some(hour(2)))
     );
-    assert_eq!(batch.checked_until(), hour(25));
+    assert_eq!(batch.checked_at, Some(hour(1)));
+}
+
+/// Returns a batch that has passed a check in hour 1.
+fn running() -> Batch {
+    let mut batch = Batch::draft(hour(0));
+    batch.start(hour(1)).unwrap();
+    batch.on_checked(passed(&batch, hour(1)), hour(1));
+    batch
+}
+
+/// Returns ten rows, of which the filter skips those that are not named.
+fn ten_rows(to_send: u64, left_groups: u64, invalid: u64) -> Tally {
+    Tally {
+        rows: 10,
+        to_send,
+        left_groups,
+        invalid,
+        ..Tally::default()
+    }
 }
 
 #[test]
-fn check_is_due_after_twelve_hours_or_a_clock_set_back() {
-    let mut batch = Batch::draft(hour(0));
-    batch.start(hour(5)).unwrap();
-    assert!(batch.is_check_due(hour(5)));
+fn check_pauses_for_empty_groups_or_mostly_invalid_rows() {
+    for (rows, are_groups_empty, expected) in [
+        (ten_rows(0, 0, 0), false, None),
+        (ten_rows(1, 9, 0), false, None),
+        (ten_rows(0, 10, 0), true, Some(CheckPause::LeftGroups)),
+        (ten_rows(5, 5, 0), true, None),
+        (ten_rows(5, 0, 5), false, None),
+        (ten_rows(4, 0, 6), false, Some(CheckPause::InvalidValues(6))),
+    ] {
+        let mut batch = running();
 
-    batch.on_checked(passed(&batch, hour(5)), hour(5));
+        let pause = batch.pause_by_check(rows, are_groups_empty);
 
-    let due = [4, 5, 16, 17].map(|at| batch.is_check_due(hour(at)));
-    assert_eq!(due, [true, false, false, true]);
+        assert_eq!(pause, expected, "{rows:?}");
+        let checked = passed(&batch, hour(2));
+        batch.on_checked(Checked { pause, ..checked }, hour(2));
+        assert_eq!(batch.pause_by_check(rows, are_groups_empty), None);
+        assert!(pause.is_none() || !batch.spares_suspects(rows));
+    }
+}
+
+#[test]
+fn overdue_brake_gets_one_check_that_spares_nobody() {
+    let (mut batch, rows) = (running(), ten_rows(1, 9, 0));
+    assert!(batch.spares_suspects(rows) && !batch.spares_suspects(ten_rows(5, 5, 0)));
+
+    assert_eq!(batch.end_wait(hour(1)), CommandEffect::Changed);
+
+    assert_eq!(
+        (batch.checked_at, batch.spares_suspects(rows)),
+        (None, false)
+    );
+    assert_eq!(batch.end_wait(hour(1)), CommandEffect::Unchanged);
+    batch.on_checked(passed(&batch, hour(2)), hour(2));
+    assert_eq!(batch.end_wait(hour(1)), CommandEffect::Unchanged);
+    assert!(batch.spares_suspects(rows));
 }

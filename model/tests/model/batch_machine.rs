@@ -27,7 +27,7 @@ fn run(setup: Setup, steps: &[(usize, Step)], check: impl Fn(&World)) -> World {
 /// Returns what the phase and its reason tell people to do, or what the actor does by itself.
 fn way_out(world: &World, at: usize) -> Vec<Step> {
     let record = &world.campaigns[at].record;
-    let why = record.why_waiting(world.now);
+    let why = record.why_waiting();
     let without_limits = Step::Change(Settings {
         start_in: None,
         end_in: None,
@@ -36,7 +36,7 @@ fn way_out(world: &World, at: usize) -> Vec<Step> {
         retries: false,
     });
     let tick = Step::Tick { is_settled: false };
-    match (record.phase(world.now), why.as_ref().map(|why| why.code())) {
+    match (record.phase(), why.as_ref().map(|why| why.code())) {
         (Phase::Sending | Phase::Finished | Phase::Cancelled | Phase::Replaced, None) => Vec::new(),
         (Phase::Copying, Some(_)) => vec![Step::Copy],
         (Phase::Counting | Phase::Checking, Some(_)) => vec![Step::Check(None)],
@@ -78,7 +78,7 @@ proptest! {
                 }
             }
             let record = &world.campaigns[at].record;
-            prop_assert_eq!(record.why_waiting(world.now), None, "{:?}", record);
+            prop_assert_eq!(record.why_waiting(), None, "{:?}", record);
         }
     }
 
@@ -98,7 +98,7 @@ proptest! {
                 // An edit that was still being copied must not send in its place either.
                 let edited = campaign.edit_of.map(|old| &world.campaigns[old]);
                 let is_cancelled = campaign.was_cancelled || edited.is_some_and(|old| old.was_cancelled);
-                let may_send = campaign.may_send(world.now) || campaign.record.retry_planned_at().is_some();
+                let may_send = campaign.may_send() || campaign.record.retry_planned_at().is_some();
                 assert!(!(is_cancelled && may_send), "{world:?}");
             }
         });

@@ -6,6 +6,8 @@ mod batch;
 mod batch_check;
 mod batch_machine;
 mod batch_rate;
+mod batch_turn;
+mod brake;
 mod callbacks;
 mod claims;
 mod consent;

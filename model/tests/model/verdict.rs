@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
+use zajil_model::batch::turn::brake::BrakeCause;
 use zajil_model::instance::hold::{Hold, HoldScope};
 use zajil_model::instance::pace::CapWait;
 use zajil_model::instance::verdict::{
@@ -79,6 +80,9 @@ fn obstacles() -> Vec<Obstacle> {
         }),
         obstacle(Cause::Unreadable(Count::DailyLimit), unread(), |_, message| {
             (message.daily_limit, message.full_limit) = (Place::Unreadable, None);
+        }),
+        obstacle(Cause::Unreadable(Count::Contact), open(Offline).with(WaitDetail::Brake(BrakeCause::Unreadable)), |_, message| {
+            message.contact = Place::Unreadable;
         }),
         obstacle(Cause::Unreadable(Count::MarketingCap), unread(), |_, message| {
             message.marketing_cap = Place::Unreadable;
@@ -211,4 +215,29 @@ fn daily_cap_lets_a_counted_message_leave() {
     (number.cap, message.is_prepared) = (Some(CapWait::Until(LATER)), true);
 
     assert_eq!(verdict(&number, &message), Verdict::Send);
+}
+
+#[test]
+fn row_is_skipped_only_when_it_could_leave() {
+    let row = || MessageFacts {
+        position: Position::Next,
+        skip: Some(Reason::LeftGroup),
+        ..MessageFacts::default()
+    };
+    let skip = Verdict::Settle(MessageEvent::Failed(Failure::of(Reason::LeftGroup)));
+    assert_eq!(verdict(&NumberFacts::default(), &row()), skip);
+
+    for obstacle in obstacles() {
+        let (mut number, mut message) = (NumberFacts::default(), row());
+        (obstacle.raise)(&mut number, &mut message);
+
+        // A row that is skipped needs no place in the marketing cap.
+        let is_later = obstacle.cause == Cause::Unreadable(Count::MarketingCap);
+        assert_eq!(
+            verdict(&number, &message) == skip,
+            is_later,
+            "{:?}",
+            obstacle.cause
+        );
+    }
 }

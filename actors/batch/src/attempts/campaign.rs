@@ -7,6 +7,7 @@ use zajil_actors_runtime::rows::{Version, read_all};
 use zajil_model::batch::attempts::{Relatives, Standing};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::lifecycle::Status;
+use zajil_model::message::refusal::{Failure, Reason};
 use zajil_model::reports::results::MessageResults;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
 use zajil_tasks::boxed;
@@ -113,9 +114,7 @@ impl BatchAttempts<'_> {
             members,
             relatives,
             version,
-            best: FxHashMap::default(),
-            conversions: FxHashMap::default(),
-            queries: Arc::clone(&self.batches.0.ports.queries),
+            ..Campaign::alone(record.clone(), &self.batches.0.ports.queries)
         })
     }
 
@@ -164,6 +163,46 @@ impl Batches {
 }
 
 impl Campaign {
+    /// Returns a batch without its attempts.
+    pub(crate) fn alone(batch: BatchRecord, queries: &Arc<dyn MessageQueries>) -> Self {
+        Self {
+            members: vec![batch],
+            own: 0,
+            relatives: Relatives::default(),
+            version: Version::default(),
+            given_back: FxHashSet::default(),
+            best: FxHashMap::default(),
+            conversions: FxHashMap::default(),
+            queries: Arc::clone(queries),
+        }
+    }
+
+    /// Takes note of the messages that a search has found, in place of all rows of the other
+    /// members. Returns those of the batch itself.
+    pub(crate) fn add_found(
+        &mut self,
+        found: &[MessageRecord],
+        ignored: &[BatchId],
+    ) -> Vec<MessageRecord> {
+        let mut own = Vec::new();
+        for row in found {
+            let batch = row.chunk.queue.batch();
+            match self
+                .members
+                .iter()
+                .position(|member| Some(member.id) == batch)
+            {
+                Some(member) if member == self.own => own.push(row.clone()),
+                Some(member) if !ignored.contains(&self.members[member].id) => {
+                    self.add(member, std::slice::from_ref(row));
+                }
+                _ => {}
+            }
+        }
+        own.retain(is_in_audiences);
+        own
+    }
+
     /// Returns the message that counts for each row of the batch, which may be the row itself. It
     /// has the clicks and purchases of all messages of the row.
     #[boxed]
@@ -318,6 +357,12 @@ impl RowPages<'_> {
         });
         Ok(Some(page.messages))
     }
+}
+
+/// Whether an audience or an exclusion can take a row. If a no had come first in its list, the row
+/// that it has stopped would not exist.
+pub(crate) fn is_in_audiences(row: &MessageRecord) -> bool {
+    !row.message().is_lost() && row.state.failure != Some(Failure::of(Reason::NoConsent))
 }
 
 fn keys_of(row: &MessageRecord) -> impl Iterator<Item = RowKey> {

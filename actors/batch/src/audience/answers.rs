@@ -1,36 +1,49 @@
-//! Gives the rows of an earlier batch to contacts the consent that those contacts have now.
+//! Gives the rows of an earlier batch to contacts the values and the consent that those have now.
 
+use zajil_model::batch::audience::SourceKind;
 use zajil_model::contacts::Contact;
 use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
 use zajil_model::id::AccountId;
 
+use super::BatchSource;
 use crate::{BatchError, Batches, NewRow, UploadRow};
 
-impl Batches {
-    /// `is_to_contacts` tells whether the earlier batch took contacts itself. If it is a follow-up of
-    /// such a batch, its rows have the column of answers instead.
-    pub(super) async fn renew_answers(
+impl BatchSource<'_> {
+    /// If the earlier batch is itself a follow-up of a batch to contacts, its rows have the column of
+    /// answers.
+    pub(super) async fn follow_contacts(
         &self,
+        batches: &Batches,
         account: AccountId,
         block: &mut [UploadRow],
-        is_to_contacts: bool,
     ) -> Result<(), BatchError> {
-        let has_answers = |row: &NewRow| row.variables.iter().any(|cell| cell.0 == ANSWERS_COLUMN);
-        let rows = block.iter_mut().flat_map(|copy| &mut copy.row);
-        let (phones, rows): (Vec<_>, Vec<_>) = rows
-            .filter(|row| is_to_contacts || has_answers(row))
-            .filter_map(|row| Some((row.recipient.phone()?, row)))
-            .unzip();
-        let contacts = self.0.ports.contacts.by_phone(account, phones).await?;
-        for (row, contact) in rows.into_iter().zip(contacts) {
-            renew(row, contact.as_ref());
+        let (mut phones, mut rows) = (Vec::new(), Vec::new());
+        for UploadRow { row, source } in block {
+            let is_of_contact = source.copied_from.is_some_and(SourceKind::is_contact);
+            let header = self.header.as_ref().filter(|_| is_of_contact);
+            if let Ok(row) = row
+                && let Some(phone) = row.recipient.phone()
+                && (self.is_to_contacts
+                    || header.is_some()
+                    || row.variables.iter().any(|cell| cell.0 == ANSWERS_COLUMN))
+            {
+                phones.push(phone);
+                rows.push((row, header));
+            }
+        }
+        let contacts = batches.0.ports.contacts.by_phone(account, phones).await?;
+        for ((row, header), contact) in rows.into_iter().zip(contacts) {
+            if let Some((header, contact)) = header.zip(contact.as_ref()) {
+                row.variables = header.row(contact).variables;
+            }
+            set_answers(row, contact.as_ref());
         }
         Ok(())
     }
 }
 
 /// The row of a deleted contact keeps the answers that it has.
-fn renew(row: &mut NewRow, contact: Option<&Contact>) {
+fn set_answers(row: &mut NewRow, contact: Option<&Contact>) {
     let answers = contact.map(|own| own.answers.with_marks_of(&mut own.cells()).to_string());
     let cell = row
         .variables

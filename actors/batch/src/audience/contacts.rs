@@ -7,7 +7,7 @@ use zajil_actors_contacts::ContactScan;
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::contacts::Contact;
 use zajil_model::contacts::column::are_same;
-use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
+use zajil_model::contacts::column::consent::{ANSWERS_COLUMN, AskedColumns};
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 
@@ -21,6 +21,7 @@ pub type ContactTest<'a> = dyn FnMut(&Contact, &[String]) -> bool + Send + 'a;
 #[derive(Debug, Default)]
 pub(crate) struct ContactHeader {
     pub(crate) names: Vec<String>,
+    pub(crate) asked: AskedColumns,
     /// Columns for which the batch has a default value, which an empty cell would override.
     with_default: Vec<String>,
     /// Whether every row gets the column with the answers about consent, so that all have the same.
@@ -43,11 +44,13 @@ impl Batches {
         defaults: &[(String, String)],
     ) -> Result<ContactHeader, StoreError> {
         let names = self.0.ports.contacts.column_names(account).await?;
-        let (has_answers, columns) = (names.has_answers, names.into_names());
+        let (has_answers, asked, columns) =
+            (names.has_answers, names.asked.clone(), names.into_names());
         let has_default =
             |column: &&String| defaults.iter().any(|(name, _)| are_same(name, column));
         Ok(ContactHeader {
             has_answers,
+            asked,
             with_default: columns.iter().filter(has_default).cloned().collect(),
             names: ["name", "label"]
                 .map(str::to_owned)

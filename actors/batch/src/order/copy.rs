@@ -47,9 +47,6 @@ impl Batches {
                 return Err(BatchError::Outdated);
             }
             self.retries().copy_retry(&plan, record).await?;
-            if order.is_automatic_retry() {
-                self.retries().skip_overtaken(record).await?;
-            }
             return Ok(UploadReport::default());
         }
         Box::pin(self.attempts().link_by_exclusion(record)).await?;

@@ -222,7 +222,7 @@ impl InstanceState {
                 .hold_for_day(ready.queue.batch().is_some(), now)
                 .or(until),
         };
-        if self.pass_row(&ready, now) {
+        if self.session.budget().is_some() && self.pass_row(&ready, now) {
             return self.window.complete(ready.id);
         }
         // Without an end, places have become free since the answer.
@@ -325,6 +325,7 @@ impl InstanceState {
             | MessageEvent::Expired
             | MessageEvent::Cancelled
             | MessageEvent::Dated { .. }
+            | MessageEvent::TextChanged
             | MessageEvent::Discarded
             | MessageEvent::Suppressed => {
                 if let Some((person, at)) = people.on_undelivered(id) {

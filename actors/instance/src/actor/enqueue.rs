@@ -77,6 +77,7 @@ impl InstanceState {
             forgiven: state.forgiven,
             is_delayed: false,
             window: ReplyWindow::Unread,
+            changed_text: None,
         };
         if state.status == Status::Processing {
             // A former actor made the last attempt, and stopped before it recorded the outcome.

@@ -48,6 +48,14 @@ impl InstanceState {
             place => place,
         };
         let purpose = || self.opt_outs.purpose_of(message);
+        let (queue, judged) = (message.chunk().queue, self.judged(message.id()));
+        let closed_until = |zone| {
+            let hours = self
+                .inbox
+                .part_state(queue.batch()?)?
+                .hours_in(Some(zone))?;
+            hours.span(now).opens_at()
+        };
         MessageFacts {
             is_prepared,
             hold: holds
@@ -68,6 +76,9 @@ impl InstanceState {
             full_limit: (daily_limit != Place::Granted)
                 .then(|| self.limit_hold(is_row, now))
                 .flatten(),
+            contact: self.place(Count::Contact, message, is_prepared),
+            skip: judged.and_then(|row| row.verdict.reason_to_skip()),
+            closed_until: judged.and_then(|row| row.moved_to).and_then(closed_until),
             marketing_cap: self.place(Count::MarketingCap, message, is_prepared),
             ..MessageFacts::default()
         }

@@ -25,7 +25,7 @@ use crate::actor::daily_cap::CapReservationWritten;
 use crate::actor::expiry_scan::ScannedPage;
 use crate::actor::handover::InstanceHandover;
 use crate::actor::inbox::LoadedChunks;
-use crate::actor::renewal::{Renewal, RenewalRead, RenewalWritten};
+use crate::actor::places::JudgedQueue;
 use crate::actor::scheduled_messages::DueMessages;
 use crate::commands::obstacle::GetObstacle;
 use crate::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
@@ -101,11 +101,7 @@ pub enum InstanceMsg {
     Cancel(MessageId, oneshot::Sender<Result<Status, StoreError>>),
     /// Skips rows of a batch, except those that are being sent. Replies when that is durable.
     Skip(Vec<(MessageRecord, Reason)>, oneshot::Sender<()>),
-    /// Replaces waiting rows of a batch.
-    Renew(Box<Renewal>),
-    /// The rows that a renewal replaces, as the store has them.
-    RenewalRead(Box<RenewalRead>),
-    RenewalWritten(Box<RenewalWritten>),
+    RowsJudged(Vec<JudgedQueue>),
     /// Cancels all waiting messages.
     Purge(oneshot::Sender<Result<(), StoreError>>),
     /// The cancellation of all messages up to this id is durable.

@@ -2,8 +2,10 @@
 //! schedule.
 
 use std::ops::Deref;
+use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
+use zajil_model::batch::turn::ChangedText;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::send_window::{Dequeued, SendWindow, WindowEntry};
 use zajil_model::message::{MessageRef, Queue};
@@ -27,6 +29,8 @@ pub(super) struct QueuedMessage {
     /// Whether the message waits only for a hold or a read, which may end early.
     pub(super) is_delayed: bool,
     pub(super) window: ReplyWindow,
+    /// The text that this actor has given to `message`.
+    pub(super) changed_text: Option<Arc<ChangedText>>,
 }
 
 impl QueuedMessage {

@@ -157,6 +157,13 @@ impl OutcomeBuffer {
         open.due = Some(open.due.map_or(due, |earlier| earlier.min(due)));
     }
 
+    /// Adds the changed text of a message. Like its attempt, it is lost if the append fails.
+    pub(super) fn add_changed_text(&mut self, id: MessageId, at: Timestamp, text: RowWrite) {
+        let (open, event) = (self.open(), MessageEvent::TextChanged);
+        open.outcomes.push(Outcome { id, at, event });
+        open.rows.push(text);
+    }
+
     /// Adds an outcome. `resolved` is the claim that it resolves, if there is one. `ends` says
     /// whether the message leaves its queue.
     pub(super) fn add(&mut self, outcome: Outcome, resolved: Option<Claim>, ends: bool) {
@@ -251,9 +258,12 @@ impl OutcomeBuffer {
         content.prepared.clear();
         content.confirms.clear();
         content.claimed = false;
-        content
-            .outcomes
-            .retain(|outcome| !matches!(outcome.event, MessageEvent::Attempt(_)));
+        content.outcomes.retain(|outcome| {
+            !matches!(
+                outcome.event,
+                MessageEvent::Attempt(_) | MessageEvent::TextChanged
+            )
+        });
         if content.outcomes.is_empty() {
             return;
         }

@@ -1,10 +1,11 @@
 //! State of a batch part (the rows of a batch that one instance sends), as that instance knows it.
 
+use std::collections::BTreeMap;
+
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
-use zajil_model::batch::check::CHECK_LASTS;
-use zajil_model::batch::freshness::Freshness;
 use zajil_model::batch::hours::Span;
-use zajil_model::message::Queue;
+use zajil_model::batch::turn::brake::Brake;
+use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 
 #[derive(Debug, Default)]
@@ -18,7 +19,9 @@ pub(super) struct PartStatus {
     reading: bool,
     /// Whether all rows have expired. They are then read, only to be settled.
     is_over: bool,
-    pub(super) freshness: Freshness,
+    pub(super) brakes: BTreeMap<Queue, Brake>,
+    /// The last row that a verdict has let through.
+    pub(super) last_sent: Option<MessageRef>,
 }
 
 /// Whether the messages of a queue are read and sent.
@@ -29,6 +32,8 @@ pub(super) enum Gate {
     Closed(Timestamp),
     /// The batch runs, but has to check its audience first.
     Unchecked,
+    /// A [`Brake`] keeps the queue from asking for a few seconds.
+    Braked,
     /// The batch does not run, or its state is not known yet.
     #[default]
     Held,
@@ -75,17 +80,19 @@ impl PartStatus {
         let Some(state) = self.state() else {
             return (Gate::Held, None);
         };
-        let checked_until = state.rules.checked_until;
-        let asks_again_at = self.freshness.waits_until(now);
+        let asks_again_at = self
+            .brakes
+            .get(&queue)
+            .and_then(|brake| brake.waits_until(now));
         match state.phase {
             PartPhase::Cancelled => (Gate::Cancelled, None),
             _ if !self.was_read => (Gate::Held, None),
             _ if self.is_over => (Gate::Open, None),
             PartPhase::Held | PartPhase::Paused => (Gate::Held, self.ends_at()),
-            PartPhase::Running if checked_until.is_some_and(|until| until <= now) => {
+            PartPhase::Running if state.rules.is_checked && state.rules.checked_at.is_none() => {
                 (Gate::Unchecked, self.ends_at())
             }
-            PartPhase::Running if asks_again_at.is_some() => (Gate::Unchecked, asks_again_at),
+            PartPhase::Running if asks_again_at.is_some() => (Gate::Braked, asks_again_at),
             PartPhase::Running => {
                 let span = state.hours_in(queue.zone()).map(|hours| hours.span(now));
                 let gate = span
@@ -96,7 +103,6 @@ impl PartStatus {
                     span.map(|span| span.until)
                         .into_iter()
                         .chain(self.ends_at())
-                        .chain(checked_until)
                         .min(),
                 )
             }
@@ -132,18 +138,13 @@ impl PartStatus {
     }
 
     /// Applies a state, unless a newer one is known.
-    pub(super) fn apply(&mut self, state: PartState, now: Timestamp) -> PartChange {
+    pub(super) fn apply(&mut self, state: PartState) -> PartChange {
         let is_news = self
             .state()
             .is_none_or(|known| known.revision <= state.revision && *known != state);
-        let known = self.state().map(|known| known.rules.checked_until);
-        // The first state that an actor reads does not tell whether the rows have waited since.
-        if let Some(until) = state.rules.checked_until
-            && is_news
-            && until > now
-            && known.is_some_and(|known| known != Some(until))
-        {
-            self.freshness.on_checked(until - CHECK_LASTS, now);
+        let check = |state: &PartState| (state.rules.is_checked, state.rules.checked_at);
+        if is_news && self.state().map(check) != Some(check(&state)) {
+            self.brakes.clear();
         }
         let state = match &mut self.state {
             Some(known) if !is_news => known,
@@ -166,42 +167,5 @@ impl PartStatus {
             return Some(Timestamp::default());
         }
         self.state()?.expires_at(ttl_seconds)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-    use std::time::Duration;
-
-    use zajil_actors_records::batch_parts::PartRules;
-    use zajil_actors_runtime::rows::testing::id;
-
-    use super::*;
-
-    /// This also holds the rows after a long downtime, before the actor of the batch has started.
-    #[test]
-    fn gate_closes_by_itself_when_the_check_is_too_old() {
-        let until = Timestamp::from_seconds(1_000);
-        let mut part = PartStatus::default();
-        part.on_read();
-        part.apply(
-            PartState {
-                phase: PartPhase::Running,
-                started_at: Some(Timestamp::default()),
-                paused_total: Duration::ZERO,
-                revision: 1,
-                rules: Arc::new(PartRules {
-                    checked_until: Some(until),
-                    ..PartRules::default()
-                }),
-            },
-            until,
-        );
-
-        let gate = |seconds| part.gate(Queue::Part(id(1)), Timestamp::from_seconds(seconds));
-
-        assert_eq!(gate(999), (Gate::Open, Some(until)));
-        assert_eq!(gate(1_000), (Gate::Unchecked, None));
     }
 }

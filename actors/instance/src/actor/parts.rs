@@ -4,12 +4,14 @@
 //! These messages of a batch are called its *part* in this instance.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use tokio::sync::oneshot::Sender;
 use zajil_actors_records::batch_parts::PartState;
+use zajil_model::batch::turn::Tally;
+use zajil_model::batch::turn::brake::Brake;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::{MessageRef, Queue};
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::CohortBacklog;
 
@@ -88,48 +90,29 @@ impl InstanceState {
         self.part_rates.release_due(&mut self.window, now);
     }
 
-    /// Whether a message that nothing else keeps back must wait for a check of its audience. If so,
-    /// asks for that check and closes the part.
-    pub(super) fn awaits_check(
-        &mut self,
-        queue: Queue,
-        is_submitting: bool,
-        now: Timestamp,
-    ) -> bool {
-        let Some((batch, seen)) = queue
-            .batch()
-            .and_then(|batch| Some((batch, self.inbox.part_state(batch)?.rules.checked_until?)))
-        else {
-            return false;
+    /// Decides by the verdicts on the next rows of a queue whether it waits. Returns whether it does.
+    pub(super) fn set_brake(&mut self, queue: Queue, found: Result<Tally, &Problem>) -> bool {
+        let (before, now) = (self.inbox.brake(queue), self.me.now());
+        let brake = Brake::after(before, found.ok(), now);
+        let Some(batch) = queue.batch().filter(|_| before != brake) else {
+            return brake.is_some();
         };
-        let (freshness, context) = (*self.inbox.freshness(batch), &self.me.context);
-        if freshness.is_fresh(now, || self.spacing(batch)) {
-            if is_submitting {
-                self.inbox.freshness(batch).on_sent(now);
-            }
-            return false;
+        if let (None, Some(cause)) = (before, brake.and_then(|brake| brake.cause(now))) {
+            let error = found.err().map(ToString::to_string);
+            tracing::warn!(%batch, ?cause, error, "a campaign waits for its contacts");
         }
-        context
-            .batches
-            .check_again(self.me.instance.account, batch, seen);
-        self.inbox.freshness(batch).on_asked(now);
+        let part = self.inbox.part(batch);
+        part.brakes.remove(&queue);
+        part.brakes.extend(brake.map(|brake| (queue, brake)));
+        let checked_at = part.state().and_then(|state| state.rules.checked_at);
+        if let Some(seen) = checked_at.filter(|_| brake.is_some_and(Brake::is_overdue)) {
+            self.me
+                .context
+                .batches
+                .end_wait(self.me.instance.account, batch, seen);
+        }
         self.update_part(batch, None, None);
-        true
-    }
-
-    /// Returns the time between two rows of a part that takes turns with the other queues.
-    fn spacing(&self, batch: BatchId) -> Duration {
-        let busy = self
-            .inbox
-            .open_queues()
-            .filter(|queue| self.window.len_of(*queue) > 0);
-        let share = self.outbox.rate() / busy.count().max(1) as f64;
-        let own = self
-            .inbox
-            .part_state(batch)
-            .and_then(|part| part.rules.rate);
-        let rate = own.map_or(share, |own| own.per_second().min(share));
-        Duration::try_from_secs_f64(rate.recip()).unwrap_or_default()
+        brake.is_some()
     }
 
     fn update_part(

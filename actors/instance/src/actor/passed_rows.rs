@@ -1,6 +1,6 @@
-//! Lets a linked phone reach the known people of a batch, behind more waiting first contacts than
-//! the send window has room for. The first of those stay in it. The others are passed: they remain
-//! in the store as they are, and the queue is read again later.
+//! Lets the rows of a batch pass more waiting rows than the send window has room for: first contacts
+//! of a linked phone, and rows whose contacts have moved to a closed time zone. The first of those
+//! stay in the window. The others remain in the store as they are, and the queue is read again later.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl InstanceState {
 
     /// Decides whether a message that has to wait leaves the window.
     pub(super) fn pass_row(&mut self, row: &WindowEntry<QueuedMessage>, now: Timestamp) -> bool {
-        if self.session.budget().is_none() || row.queue.batch().is_none() {
+        if row.queue.batch().is_none() {
             return false;
         }
         let pass = self.passes.entry(row.queue).or_default();

@@ -1,9 +1,10 @@
 //! Takes the places of messages in counts that instances share, and gives them back: the original
-//! of a copied row, the daily limit of the business, and the marketing cap of each person.
+//! of a copied row, the daily limit of the business, and the marketing cap of each person. A row asks
+//! for the [verdict on its contact](contacts) in the same way.
 //!
 //! A queue asks for the messages of its next second, shortly before it needs them. If a message has
 //! no answer at its turn, the instance waits briefly. Then only those that lack a place wait.
-//! Service messages do not even wait briefly for the marketing cap.
+//! Messages do not even wait briefly for a contact or a marketing cap that they do not need.
 //!
 //! While a count is only slow, the waiting messages keep their turn, so the queue behind them is
 //! neither read nor given places. They step aside only when the count fails or hangs.
@@ -14,6 +15,7 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_actors_limits::marketing_cap::Ticket;
+use zajil_actors_records::batch_parts::JudgedRow;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::send_window::{BlockedBy, WindowEntry};
 use zajil_model::instance::verdict::{Cause, Count, Place, Verdict};
@@ -30,8 +32,11 @@ use crate::actor::holds::Delayed;
 use crate::actor::message_window::{MessageWindow, QueuedMessage};
 
 mod ask;
+mod contacts;
 mod give_back;
 mod limit;
+
+pub(super) use contacts::JudgedQueue;
 
 /// Longest time for which all messages wait for an answer. One takes two requests to the store.
 const PATIENCE: Duration = Duration::from_millis(250);
@@ -47,7 +52,12 @@ const SUBMIT_WITHIN: Duration = Duration::from_secs(10);
 const MAX_WAITING_SINGLES: usize = 256;
 
 /// In the order in which a message asks them.
-const COUNTS: [Count; 3] = [Count::Original, Count::DailyLimit, Count::MarketingCap];
+const COUNTS: [Count; 4] = [
+    Count::Original,
+    Count::DailyLimit,
+    Count::Contact,
+    Count::MarketingCap,
+];
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum NextTurn {
@@ -90,6 +100,8 @@ struct KnownPlace {
     is_doubtful: bool,
     asks_for_more: bool,
     terms: limit::Terms,
+    /// The answer of [`Count::Contact`].
+    judged: JudgedRow,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -228,7 +240,8 @@ impl InstanceState {
         let passing = self.window.find_ready(|entry| {
             awaited.clone().all(|(count, since)| {
                 if mono < since + PATIENCE {
-                    count == Count::MarketingCap && !self.needs_place(count, &entry.item.message)
+                    matches!(count, Count::Contact | Count::MarketingCap)
+                        && !self.needs_place(count, &entry.item.message)
                 } else {
                     self.place(count, &entry.item.message, false) == Place::Granted
                 }
@@ -266,6 +279,9 @@ impl InstanceState {
         let reached: &[Count] = match verdict {
             Verdict::Send | Verdict::Settle(MessageEvent::Failed(Failure::CAPPED)) => &COUNTS,
             Verdict::Settle(MessageEvent::Failed(Failure::ALREADY_SENT)) => &[Count::Original],
+            Verdict::Settle(MessageEvent::Failed(failure)) if failure.reason.is_skip() => {
+                &COUNTS[..=Count::Contact as usize]
+            }
             Verdict::Settle(_) => &[],
             Verdict::Wait(wait) => match wait.cause {
                 Cause::Asking(count) | Cause::Unreadable(count) => &COUNTS[..=count as usize],
@@ -336,8 +352,8 @@ impl InstanceState {
 
     fn is_counted_in(&self, count: Count) -> bool {
         match count {
-            // It keeps no number that a message would have to give back.
-            Count::Original => false,
+            // They keep no number that a message would have to give back.
+            Count::Original | Count::Contact => false,
             Count::DailyLimit => self.shares_count(),
             Count::MarketingCap => self
                 .me
@@ -351,6 +367,7 @@ impl InstanceState {
     fn needs_place(&self, count: Count, message: &MessageRef) -> bool {
         let is_subject = match count {
             Count::Original => return self.is_copy(message),
+            Count::Contact => return self.is_judged(message),
             Count::DailyLimit => is_limited(&self.session, message),
             Count::MarketingCap => {
                 self.opt_outs.purpose_of(message) == Purpose::Marketing

@@ -109,10 +109,7 @@ impl InstanceState {
         let verdict = self.judge_next(number, &ready);
         self.ask_ahead(verdict, &ready, now);
         match verdict {
-            Verdict::Send
-                if !self.has_slot(ready.queue, Duration::ZERO, now)
-                    || self.awaits_check(ready.queue, false, now) =>
-            {
+            Verdict::Send if !self.has_slot(ready.queue, Duration::ZERO, now) => {
                 self.window.retry(ready, now);
             }
             Verdict::Send => return self.begin_attempt(ready, now),
@@ -187,6 +184,7 @@ impl InstanceState {
             return None;
         }
         ready.item.first_attempt_at.get_or_insert(now);
+        self.change_text(&mut ready);
         self.faults.watch_attempt(&ready.item.message, now);
         if ready.queue.batch().is_none() {
             let waits = &self.me.context.node.metrics.waits;
@@ -249,7 +247,10 @@ impl InstanceState {
             (Cause::Callbacks, _) => {
                 Delayed::new(ready.queue, self.faults.next_check(&ready, now), now)
             }
-            (Cause::Repeats | Cause::DailyCap, Some(until)) => {
+            (Cause::SendingHours, _) if self.pass_row(&ready, now) => {
+                return self.window.complete(ready.id);
+            }
+            (Cause::Repeats | Cause::DailyCap | Cause::SendingHours, Some(until)) => {
                 Delayed::new(ready.queue, until, now)
             }
             (Cause::DailyLimit, until) => return self.wait_for_limit(ready, until, now),

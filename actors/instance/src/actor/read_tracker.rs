@@ -23,8 +23,6 @@ pub(super) struct ReadTracker {
     in_progress: BTreeSet<ReadId>,
     /// Messages that have left their queue, but that reads may still return.
     gone: FxHashSet<MessageId>,
-    /// Messages of `gone` that return if an append fails.
-    provisional: FxHashSet<MessageId>,
     /// Messages of `gone` whose outcome is durable, each with the newest read that may still return
     /// it.
     durable: VecDeque<(ReadId, MessageId)>,
@@ -45,8 +43,7 @@ impl ReadTracker {
 
     /// Remembers that a message has left its queue. Returns `false` if that was known.
     pub(super) fn remember(&mut self, id: MessageId) -> bool {
-        let was_provisional = self.provisional.remove(&id);
-        self.gone.insert(id) || was_provisional
+        self.gone.insert(id)
     }
 
     /// Forgets messages whose outcome is durable, as soon as no read can return them.
@@ -54,21 +51,6 @@ impl ReadTracker {
         let last = self.last;
         self.durable.extend(ids.into_iter().map(|id| (last, id)));
         self.forget_durable();
-    }
-
-    /// Remembers a message that stays in its queue if the append of its outcome fails.
-    pub(super) fn remember_provisionally(&mut self, id: MessageId) {
-        self.gone.insert(id);
-        self.provisional.insert(id);
-    }
-
-    /// Forgets such messages after that append has failed, unless they have left for another reason.
-    pub(super) fn on_lost(&mut self, ids: impl IntoIterator<Item = MessageId>) {
-        for id in ids {
-            if self.provisional.remove(&id) {
-                self.gone.remove(&id);
-            }
-        }
     }
 
     /// Whether a message that a read returned has already left its queue.
@@ -90,7 +72,6 @@ impl ReadTracker {
             && self.in_progress.first().is_none_or(|oldest| *oldest > last)
         {
             self.durable.pop_front();
-            self.provisional.remove(&id);
             self.gone.remove(&id);
         }
     }
@@ -99,20 +80,6 @@ impl ReadTracker {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn failed_append_brings_no_cancelled_message_back() {
-        let ids = [7, 8].map(|id| MessageId::new(id).unwrap());
-        let mut reads = ReadTracker::default();
-        for id in ids {
-            reads.remember_provisionally(id);
-        }
-        reads.remember(ids[1]);
-
-        reads.on_lost(ids);
-
-        assert_eq!(ids.map(|id| reads.is_gone(id)), [false, true]);
-    }
 
     #[test]
     fn message_is_forgotten_after_all_reads_that_may_return_it() {

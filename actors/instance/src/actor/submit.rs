@@ -29,7 +29,7 @@ impl InstanceState {
             let cleared = self.opt_outs.clear(&prepared, &self.me.context.node.wa_key);
             let verdict = self.judge_prepared(number, ready, cleared.is_none());
             let mut frame = match (verdict, cleared) {
-                (Verdict::Send, Some(frame)) if !self.awaits_check(ready.queue, true, now) => frame,
+                (Verdict::Send, Some(frame)) => frame,
                 (Verdict::Settle(event), _) => {
                     self.settle_unsent(&prepared, event, now);
                     continue;
@@ -38,8 +38,8 @@ impl InstanceState {
                     self.requeue(prepared, wait.cause, now);
                     continue;
                 }
-                (Verdict::Send, _) => {
-                    self.requeue(prepared, Cause::AudienceCheck, now);
+                (Verdict::Send, None) => {
+                    self.requeue(prepared, Cause::OptOutsUnread, now);
                     continue;
                 }
             };

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::sync::oneshot::{self, Sender};
+use zajil_actors_records::changed_texts;
 use zajil_model::id::BatchId;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
@@ -41,9 +42,16 @@ impl ActorContext {
         } = queue_read;
         let (store, send, instance) = (self.context.node.store.clone(), self.sender(), self.id());
         self.context.node.tasks.spawn(async move {
-            let result = store
-                .queued_chunks(instance, queue, after, room, READ_BYTES)
-                .await;
+            let with_texts = async {
+                let (mut chunks, next) = store
+                    .queued_chunks(instance, queue, after, room, READ_BYTES)
+                    .await?;
+                for chunk in chunks.iter_mut().filter(|_| queue.batch().is_some()) {
+                    changed_texts::apply_to_chunk(&*store, chunk).await?;
+                }
+                Ok((chunks, next))
+            };
+            let result = with_texts.await;
             send(InstanceMsg::Loaded(Box::new(LoadedChunks {
                 queue,
                 generation,
@@ -57,7 +65,11 @@ impl ActorContext {
     pub(super) fn read_schedule(&self, until: Timestamp, limit: usize, read: ReadId) {
         let (store, send, instance) = (self.context.node.store.clone(), self.sender(), self.id());
         self.context.node.tasks.spawn(async move {
-            let result = store.scheduled(instance, until, limit).await;
+            let with_texts = async {
+                let (due, next) = store.scheduled(instance, until, limit).await?;
+                Ok((changed_texts::apply(&*store, due).await?, next))
+            };
+            let result = with_texts.await;
             send(InstanceMsg::Scheduled(DueMessages { read, result }));
         });
     }

@@ -64,9 +64,7 @@ impl InstanceState {
             InstanceMsg::Discard(reply) => self.session.unlink(&self.me, reply),
             InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),
             InstanceMsg::Skip(rows, reply) => self.on_skip(rows, reply),
-            InstanceMsg::Renew(renewal) => self.on_renew(*renewal),
-            InstanceMsg::RenewalRead(read) => self.on_renewal_read(*read),
-            InstanceMsg::RenewalWritten(written) => self.on_renewal_written(&written),
+            InstanceMsg::RowsJudged(queues) => self.on_rows_judged(queues),
             InstanceMsg::Purge(reply) => self.on_purge(reply),
             InstanceMsg::PurgeStored(last) => self.on_purged(last),
             InstanceMsg::Reload => self.reload(),
@@ -113,9 +111,6 @@ impl InstanceState {
         self.review_when_due(now);
         self.follow_faults(now, node);
         let number = self.number_facts(node);
-        if number.is_paused {
-            self.inbox.on_paused();
-        }
         let has_sent = number.stop().is_none() && self.submit_due(&number);
         if has_sent {
             // Answers may have arrived during the submission.

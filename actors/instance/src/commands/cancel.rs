@@ -6,14 +6,11 @@ use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::lifecycle::{MessageEvent, Status};
 use zajil_model::problem::{self, Problem};
-use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
+use zajil_storage::{MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
 use crate::actor::InstanceMsg;
 use crate::{Instances, call_actor};
-
-/// A contact has one row in a campaign, but its lists may have more for the same person.
-const MAX_ROWS_OF_PERSON: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CancelError {
@@ -97,8 +94,7 @@ owner_request!(
 );
 
 impl Instances {
-    /// Cancels a message that is not being sent yet. The id of a renewed row stands for the row
-    /// that has taken its place.
+    /// Cancels a message that is not being sent yet.
     ///
     /// # Errors
     /// The message does not exist, is being sent or settled, or its owner did not confirm.
@@ -106,43 +102,11 @@ impl Instances {
     pub async fn cancel(
         &self,
         account: AccountId,
-        mut id: MessageId,
+        id: MessageId,
     ) -> Result<MessageRecord, CancelError> {
-        loop {
-            let (shard, request) = (id.issuing_shard(), CancelMessage { account, id });
-            let cancelled = self.node.shard_router.execute(shard, request, self).await;
-            let cancelled = cancelled.map_err(EngineError::from)?;
-            let may_be_renewed = match &cancelled {
-                Ok(record) => record.state.discarded,
-                Err(error) => *error == CancelError::TooLate(Status::Cancelled),
-            };
-            if !may_be_renewed {
-                return cancelled;
-            }
-            match self.successor(id).await.map_err(EngineError::from)? {
-                Some(next) => id = next,
-                None => return cancelled,
-            }
-        }
-    }
-
-    /// Returns the row that has taken the place of a renewed one.
-    async fn successor(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
-        let record = self.node.queries.message(id).await?;
-        let Some(old) = record.filter(|record| record.state.discarded) else {
-            return Ok(None);
-        };
-        let (chunk, person) = (&old.chunk, old.message().recipient.clone());
-        let filter = ListFilter {
-            batch: chunk.queue.batch(),
-            ..ListFilter::of_person(chunk.account, vec![chunk.instance], person)
-        };
-        let request = ListRequest::new(filter, None, MAX_ROWS_OF_PERSON);
-        let rows = self.node.queries.list(request).await?.messages;
-        let is_successor = |row: &&MessageRecord| {
-            row.id() > id && row.message().copied_from == old.message().copied_from
-        };
-        Ok(rows.iter().find(is_successor).map(MessageRecord::id))
+        let (shard, request) = (id.issuing_shard(), CancelMessage { account, id });
+        let cancelled = self.node.shard_router.execute(shard, request, self).await;
+        cancelled.map_err(EngineError::from)?
     }
 
     /// Counts a message towards the objective for delay. Its actor may never have read it.

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_actors_records::changed_texts;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::message::lifecycle::Status;
@@ -180,7 +181,8 @@ impl Callbacks {
         });
         sent.sort_by_key(|record| Reverse(left_at(record)));
         if let Some(quoted) = answer.quoted.filter(|_| answer.is_quote()) {
-            sent.extend(self.node.store.message(quoted).await?);
+            let quoted = Vec::from_iter(self.node.store.message(quoted).await?);
+            sent.extend(changed_texts::apply(&*self.node.store, quoted).await?);
         }
         Ok(sent)
     }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use zajil_actors::batch::RenewedRows;
 use zajil_actors::batch::{
     BatchEvents, BatchInstances, BatchPorts, BatchRecord, BatchText, Batches, Duplicates, NewBatch,
     NewRow, OrderPorts, PartPhase, PartState, RowErrors,
@@ -65,11 +64,6 @@ impl BatchInstances for Listeners {
         }
         self.skipped.lock().extend(rows);
         Ok(())
-    }
-
-    /// These instances have no rows that they could replace.
-    async fn renew_rows(&self, _instance: InstanceId, _rows: RenewedRows) -> Result<(), Problem> {
-        Err(problem::instance_silent())
     }
 
     async fn part_state(
@@ -151,6 +145,7 @@ impl BatchFixture {
             rows: node.store.clone(),
             log: node.store.clone(),
             queries: node.store.clone(),
+            as_accepted: node.store.clone(),
             clock: node.as_clock(),
             clocks: Arc::clone(&node.clocks),
             ids: node.ids.clone(),

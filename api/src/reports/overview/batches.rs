@@ -171,7 +171,7 @@ async fn has_given_way(api: &ApiState, record: &BatchRecord) -> Answer<bool> {
 async fn show_retried(api: &ApiState, retried: &Retried, totals: &Totals) -> CountedBatch {
     let mut shown = show(api, &retried.first, totals).await;
     if let Some(retry) = retried.open_retry() {
-        shown.open_retry = Some(show_batch_summary(retry, api.now()));
+        shown.open_retry = Some(show_batch_summary(retry));
         shown.pause = show_batch_pause(retry, |failure| {
             api.channels().advice(retry.transport(), failure)
         });
@@ -190,7 +190,7 @@ async fn show(api: &ApiState, record: &BatchRecord, totals: &Totals) -> CountedB
         cost = Some(cost_of_batch(api, record, &totals.results, &totals.charges_by_day).await);
     }
     CountedBatch {
-        batch: show_batch_summary(record, api.now()),
+        batch: show_batch_summary(record),
         by_status: counts(&totals.all),
         skipped: totals.all_skipped(),
         replies: totals.results.of(MessageResult::Replied),

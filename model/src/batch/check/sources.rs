@@ -1,21 +1,24 @@
 //! What a check of a batch reads, and when the batch needs one.
 
-use crate::batch::audience::{
-    Audience, AudienceMode, EarlierRows, FilteredAudience, RowOutcome, SourceKind,
-};
+use crate::batch::audience::{Audience, AudienceMode, EarlierRows, FilteredAudience, RowOutcome};
 use crate::batch::{BatchRecord, BatchState};
 use crate::id::BatchId;
-use crate::time::Timestamp;
 
 impl BatchRecord {
-    /// Whether the batch has rows that a check could skip. Other batches are never checked.
+    /// Whether the batch follows an audience or exclusions. Other batches are never checked.
     pub fn is_checked(&self) -> bool {
-        let can_lose = |kind| self.audience.can_lose(kind);
         self.rules.audience_mode != AudienceMode::Fixed
-            && (!self.exclude.is_empty()
-                || !self.inherited.is_empty()
-                || can_lose(SourceKind::Group)
-                || can_lose(SourceKind::Batch))
+            && !(self.audience.is_empty() && self.exclude.is_empty() && self.inherited.is_empty())
+    }
+
+    /// Whether the rows of uploaded lists are [judged](crate::batch::turn) too.
+    pub fn judges_lists(&self) -> bool {
+        let has_exclusions = !self.exclude.is_empty() || !self.inherited.exclude.is_empty();
+        (self.is_checked() && has_exclusions) || self.is_automatic_retry()
+    }
+
+    pub fn is_automatic_retry(&self) -> bool {
+        self.retry_of.is_some_and(|retry| retry.is_automatic)
     }
 
     /// Whether a check, a copy or a planned retry may still read the audience and the exclusions.
@@ -67,15 +70,11 @@ impl BatchRecord {
             && self.retry_of.is_none()
     }
 
-    pub fn needs_check(&self, now: Timestamp) -> bool {
-        let is_due = self.life.is_counting() || (self.is_checked() && self.life.is_check_due(now));
-        is_due && self.life.doubt.is_none()
-    }
-
-    /// Whether no row may leave until the check has ended.
-    pub fn awaits_check(&self, now: Timestamp) -> bool {
-        self.needs_check(now)
-            && (self.life.state == BatchState::Draft || self.life.checked_until() <= now)
+    /// Whether no row may leave until a check has ended.
+    pub fn awaits_check(&self) -> bool {
+        let is_unchecked = self.life.state == BatchState::Running && self.life.checked_at.is_none();
+        (self.life.is_counting() || (self.is_checked() && is_unchecked))
+            && self.life.doubt.is_none()
     }
 
     /// Returns the batches whose rest this one may be, because it excludes those whom they have

@@ -126,6 +126,9 @@ impl BatchRecord {
         let order = self.order.take().ok_or(Rejection::Outdated)?;
         self.copying = None;
         self.life.sealed |= order.seals;
+        if let Some(retry) = &mut self.retry_of {
+            retry.is_automatic = order.is_automatic_retry();
+        }
         self.life.revision += 1;
         if let Some(old) = order.replaces {
             (self.replacement, self.start_at) = (None, old.start_at);

@@ -39,8 +39,6 @@ pub struct Revision {
     pub exclude: Audience,
     pub deleted_groups: DeletedGroups,
     pub people: KeptPeople,
-    /// Whether the new batch starts if the old one has. Only a pause for old values ends.
-    pub resumes: bool,
 }
 
 /// Which rows of the old batch a replacement keeps. Rows of earlier batches are always read again.
@@ -125,13 +123,7 @@ impl PlannedBatch {
         let order = Order {
             source: Source::Audience(kept, to_read),
             seals: old.life.sealed,
-            start: if is_draft || !revision.resumes {
-                Start::Separate
-            } else if old.is_paused_by_values() {
-                Start::Wanted
-            } else {
-                Start::Paused
-            },
+            start: Start::Separate,
             replaces: Some(record.prepare_to_replace(old, progress, false)),
         };
         Self { record, order }

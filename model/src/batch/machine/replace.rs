@@ -109,9 +109,10 @@ impl BatchRecord {
         self.check_not_replaced()?;
         self.check_confirmed()?;
         self.check_complete()?;
+        let has_sent_nothing = self.life.awaits_first_check && self.retry_of.is_none();
         let problem = match self.life.state {
             state if state.is_ended() => problem::batch_ended(state),
-            BatchState::Paused if self.awaits_first_values() => return Ok(()),
+            BatchState::Paused if has_sent_nothing => return Ok(()),
             state if state != BatchState::Draft || self.life.is_counting() => {
                 problem::batch_begun()
             }

@@ -1,6 +1,6 @@
 //! Counts for each column the stored values that an import empties or replaces.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
 use super::Columns;
@@ -33,8 +33,6 @@ pub struct ChangedColumn {
 #[derive(Debug, Default)]
 pub struct ColumnChanges {
     columns: Vec<ChangedColumn>,
-    /// The places of the columns in which a stored contact has got its first value.
-    filled: FxHashSet<usize>,
     /// The first person whose rows differ.
     pub first_differing: Option<Phone>,
     /// Whether the import has created the contact, by [`Phone::duplicate_key`].
@@ -92,9 +90,6 @@ impl ColumnChanges {
                 text: change.before.filter(|_| earlier_row != Some(true)),
                 has_differed: false,
             });
-            if change.before.is_none() && !earlier_row.unwrap_or(is_new) {
-                self.filled.insert(place);
-            }
             let column = &mut self.columns[place];
             if let Some(count) = column.count_of(original.text, change.before) {
                 *count = count.saturating_sub(1);
@@ -117,16 +112,6 @@ impl ColumnChanges {
     pub fn columns(&self) -> impl Iterator<Item = &ChangedColumn> {
         let all = self.columns.iter();
         all.filter(|column| column.emptied + column.replaced + column.differing > 0)
-    }
-
-    /// Returns the columns in which a stored contact has lost, changed or gained a value.
-    pub fn altered(&self) -> impl Iterator<Item = &str> {
-        let is_altered = |(place, column): &(usize, &ChangedColumn)| {
-            column.emptied + column.replaced > 0 || self.filled.contains(place)
-        };
-        let all = self.columns.iter().enumerate();
-        all.filter(is_altered)
-            .map(|(_, column)| column.name.as_str())
     }
 
     fn place(&mut self, name: &str) -> Option<usize> {

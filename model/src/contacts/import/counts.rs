@@ -103,13 +103,6 @@ impl ImportCounts {
         self.added + self.updated + self.joined + self.renamed + answered > 0
     }
 
-    /// Returns the columns in which stored contacts have changed.
-    pub fn altered_columns(&self) -> Vec<&str> {
-        let renamed = (self.renamed > 0).then_some(super::NAME);
-        let others = self.changes.altered().filter(|name| Some(*name) != renamed);
-        others.chain(renamed).collect()
-    }
-
     fn count_consent(&mut self, said: &Said, outcome: &RowOutcome) {
         let says_yes = !said.yeses.is_empty();
         let has_lifted = said.is_lifted || !outcome.earlier_noes.is_empty();

@@ -1,6 +1,7 @@
 //! Turns a verdict into the reason that routes, commands and pages show.
 
-use super::{Cause, MessageFacts, NumberFacts, Verdict, Wait, verdict};
+use super::{Cause, Count, MessageFacts, NumberFacts, Verdict, Wait, verdict};
+use crate::batch::turn::brake::BrakeCause;
 use crate::instance::wait::{SLOW_AFTER, STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
 
 /// Returns what a message waits for, or `None` if nothing keeps it back.
@@ -36,6 +37,10 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
         Cause::DailyCap => plain(WaitReason::Cap),
         Cause::Callbacks => offline(WaitDetail::CallbacksStopped),
         Cause::Repeats => WaitStatus::for_repeats(until?),
+        Cause::Unreadable(Count::Contact) | Cause::Brake(BrakeCause::Unreadable) => {
+            offline(WaitDetail::Brake(BrakeCause::Unreadable))
+        }
+        Cause::Brake(cause) => plain(WaitReason::Schedule).with(WaitDetail::Brake(cause)),
         Cause::Unreadable(_) => offline(WaitDetail::CapUnread),
         Cause::Unanswered => offline(WaitDetail::Unanswered),
         Cause::Order => plain(WaitReason::Order),

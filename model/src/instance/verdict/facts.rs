@@ -3,8 +3,10 @@
 
 use std::time::Duration;
 
+use crate::batch::turn::brake::BrakeCause;
 use crate::instance::hold::Hold;
 use crate::instance::pace::CapWait;
+use crate::message::refusal::Reason;
 use crate::time::Timestamp;
 
 /// Facts that concern all messages of a number.
@@ -87,6 +89,13 @@ pub struct MessageFacts<'a> {
     pub daily_limit: Place,
     /// The hold that shows the daily limit, if no further person may be added.
     pub full_limit: Option<Hold>,
+    /// Whether the row has its [verdict](crate::batch::turn). Never `Denied`.
+    pub contact: Place,
+    /// Why that verdict skips the row.
+    pub skip: Option<Reason>,
+    /// The contact has another time zone than the row's queue, and that opens at this time.
+    pub closed_until: Option<Timestamp>,
+    pub brake: Option<BrakeCause>,
     pub marketing_cap: Place,
     /// Whether the batch of the message has a rate of its own.
     pub has_batch_rate: bool,
@@ -127,6 +136,8 @@ pub enum Count {
     /// single place.
     Original,
     DailyLimit,
+    /// Counts nothing, but is asked in the same way: the [verdict](crate::batch::turn) on a row.
+    Contact,
     MarketingCap,
 }
 

@@ -71,6 +71,7 @@ mod tests {
             unknown_until: None,
             once_left_out: 0,
             once_unknown: 0,
+            is_automatic: false,
         });
         let counts = AttemptCounts {
             lost,

@@ -41,7 +41,7 @@ pub(super) enum Step {
     /// A copy of version 0.6, which has no order, begins.
     MarkCopy,
     Check(Option<CheckPause>),
-    CheckAgain,
+    EndWait,
     Tick {
         is_settled: bool,
     },
@@ -118,7 +118,7 @@ fn step() -> impl Strategy<Value = Step> {
         Step::CopyUntilCrash,
         Step::FailCopy,
         Step::MarkCopy,
-        Step::CheckAgain,
+        Step::EndWait,
         Step::PauseByRule,
         Step::EditTemplate,
         Step::AcceptTemplate,

@@ -50,8 +50,8 @@ pub(super) struct World {
 }
 
 impl Campaign {
-    pub(super) fn may_send(&self, now: Timestamp) -> bool {
-        self.record.phase(now) == Phase::Sending
+    pub(super) fn may_send(&self) -> bool {
+        self.record.phase() == Phase::Sending
     }
 }
 
@@ -105,7 +105,7 @@ impl World {
             Step::MarkCopy if record.has_order() => return Ok(()),
             Step::MarkCopy => mark(&record),
             Step::Check(pause) => return self.check(at, pause),
-            Step::CheckAgain => Event::CheckAgain(record.life().checked_until()),
+            Step::EndWait => Event::EndWait(record.life().checked_at.unwrap_or(self.now)),
             Step::Tick { is_settled } => return self.tick(at, is_settled),
             Step::PauseByRule => Event::Pause(PauseCause::restriction(None)),
             Step::EditTemplate => {
@@ -134,7 +134,7 @@ impl World {
         if let Some(effects) = campaign.record.on(event, campaign.progress, self.now)? {
             campaign.record = effects.record;
         }
-        campaign.has_sent |= campaign.may_send(self.now);
+        campaign.has_sent |= campaign.may_send();
         campaign.was_cancelled |=
             matches!(event, Event::Command(command) if command.kind == BatchCommand::Cancel);
         Ok(())
@@ -197,7 +197,7 @@ impl World {
         let Campaign {
             record, progress, ..
         } = &self.campaigns[at];
-        if !record.needs_check(self.now) {
+        if !record.awaits_check() {
             return Ok(());
         }
         let mut refusal = None;
@@ -255,7 +255,6 @@ impl World {
                 exclude: Audience::default(),
                 deleted_groups: DeletedGroups::default(),
                 people: KeptPeople::OfLists,
-                resumes: goes_on,
             };
             PlannedBatch::revised(old, *progress, self.next_id(), revision)
         };

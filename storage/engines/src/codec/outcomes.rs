@@ -60,6 +60,7 @@ fn put_event(out: &mut Vec<u8>, event: MessageEvent, at: i64) {
         MessageEvent::Unknown => out.push(12),
         MessageEvent::HeldBack => out.push(13),
         MessageEvent::Discarded => out.push(15),
+        MessageEvent::TextChanged => out.push(17),
         MessageEvent::Dated { sent, billed } => {
             out.push(16);
             varint::put_optional(out, sent, put_days_later);
@@ -218,6 +219,7 @@ fn read_event(reader: &mut Reader<'_>, at: i64) -> Result<MessageEvent> {
             sent: reader.optional(read_days_later)?,
             billed: reader.optional(read_days_later)?,
         },
+        17 => MessageEvent::TextChanged,
         kind => return Err(reader.fault(format!("event {kind}"))),
     })
 }

@@ -200,14 +200,41 @@ fn outcome_format_is_stable() {
 }
 
 #[test]
-fn held_back_event_has_a_stable_tag() {
-    let (id, at, event) = (id(0), at(0), MessageEvent::HeldBack);
-    let record = Record::Outcomes(vec![Outcome { id, at, event }]);
+fn later_events_have_stable_tags() {
+    for (event, tag) in [
+        (MessageEvent::HeldBack, 13),
+        (MessageEvent::TextChanged, 17),
+    ] {
+        let (id, at) = (id(0), at(0));
+        let record = Record::Outcomes(vec![Outcome { id, at, event }]);
 
-    let encoded = encode_single(record.clone());
+        let encoded = encode_single(record.clone());
 
-    assert_eq!(encoded.payload.last(), Some(&13));
-    assert_eq!(decode(&encoded.payload).unwrap().1, record);
+        assert_eq!(encoded.payload.last(), Some(&tag));
+        assert_eq!(decode(&encoded.payload).unwrap().1, record);
+    }
+}
+
+#[test]
+fn changed_text_is_one_byte_before_any_state() {
+    let stored = |state| {
+        let mut bytes = Vec::new();
+        crate::projection::state::encode(&mut bytes, &[state], at(0));
+        bytes
+    };
+    for (id, mut plain) in states() {
+        for days_later in [0, 2] {
+            plain.days.sent.0 = days_later;
+            let mut changed = plain;
+            changed.apply(MessageEvent::TextChanged, at(0));
+            let record = Record::ImportedStates(vec![(id, changed), (id.plus(1), plain)]);
+
+            let encoded = encode_single(record.clone());
+
+            assert_eq!(stored(changed), [vec![13], stored(plain)].concat());
+            assert_eq!(decode(&encoded.payload).unwrap().1, record);
+        }
+    }
 }
 
 #[test]

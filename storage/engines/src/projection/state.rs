@@ -18,6 +18,9 @@ const RUN: u8 = 15;
 /// Stored instead of a status. The days on which a message counts follow, and then its state.
 const DATED: u8 = 14;
 
+/// Stored instead of a status, and before [`DATED`]: the message has a changed text.
+const TEXT_CHANGED: u8 = 13;
+
 /// Flag: the channel reported the failure, or a cancelled row is discarded.
 const BY_CHANNEL: u8 = 16;
 
@@ -67,6 +70,9 @@ fn times(state: &MessageState) -> [Option<Timestamp>; 6] {
 }
 
 fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
+    if state.has_changed_text {
+        out.push(TEXT_CHANGED);
+    }
     if !state.days.is_day_of_acceptance() {
         out.push(DATED);
         put_days_later(out, state.days.sent);
@@ -160,7 +166,10 @@ pub(crate) fn decode(
 }
 
 fn decode_one(reader: &mut Reader<'_>, mut head: u8, base: Timestamp) -> Result<MessageState> {
-    let mut days = CountedDays::default();
+    let (has_changed_text, mut days) = (head == TEXT_CHANGED, CountedDays::default());
+    if has_changed_text {
+        head = reader.byte()?;
+    }
     if head == DATED {
         (days.sent, days.billed) = (read_days_later(reader)?, read_days_later(reader)?);
         head = reader.byte()?;
@@ -202,6 +211,7 @@ fn decode_one(reader: &mut Reader<'_>, mut head: u8, base: Timestamp) -> Result<
         by_channel: head & BY_CHANNEL != 0 && status != Status::Cancelled,
         discarded: head & BY_CHANNEL != 0 && status == Status::Cancelled,
         held_back: present & HELD_BACK != 0,
+        has_changed_text,
         failure,
         first_attempt_at,
         next_at,

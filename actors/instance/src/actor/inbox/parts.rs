@@ -1,7 +1,7 @@
 //! The batch parts of an inbox: their states, and the gates of their queues.
 
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
-use zajil_model::batch::freshness::Freshness;
+use zajil_model::batch::turn::brake::{Brake, BrakeCause};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
@@ -30,31 +30,30 @@ impl Inbox {
             .is_some_and(|batch| self.gate(Queue::Part(batch)) == Gate::Cancelled)
     }
 
-    /// Whether a batch that has begun is paused, outside its sending hours, or checks its audience.
+    /// Whether a batch that has begun is paused, outside its sending hours, or waits for its audience.
     pub(crate) fn has_stopped_rows(&self) -> bool {
         let (mut parts, mut queues) = (self.parts.values(), self.queues.values());
         parts.any(|part| part.is_in(PartPhase::Paused))
-            || queues.any(|entry| matches!(entry.gate, Gate::Closed(_) | Gate::Unchecked))
+            || queues
+                .any(|entry| matches!(entry.gate, Gate::Closed(_) | Gate::Unchecked | Gate::Braked))
     }
 
     pub(crate) fn part_state(&self, batch: BatchId) -> Option<&PartState> {
         self.parts.get(&batch)?.state()
     }
 
-    pub(crate) fn freshness(&mut self, batch: BatchId) -> &mut Freshness {
-        &mut self.part(batch).freshness
+    pub(crate) fn brake(&self, queue: Queue) -> Option<Brake> {
+        self.parts.get(&queue.batch()?)?.brakes.get(&queue).copied()
     }
 
-    /// Has every audience checked when the instance is resumed.
-    pub(crate) fn on_paused(&mut self) {
-        self.parts
-            .values_mut()
-            .for_each(|part| part.freshness.on_wait());
+    /// Returns why a queue of a batch is braked.
+    pub(crate) fn brake_cause(&self, batch: BatchId, now: Timestamp) -> Option<BrakeCause> {
+        let mut brakes = self.parts.get(&batch)?.brakes.values();
+        brakes.find_map(|brake| brake.cause(now))
     }
 
-    pub(crate) fn open_queues(&self) -> impl Iterator<Item = Queue> {
-        let queues = self.queues.iter();
-        queues.filter_map(|(queue, entry)| (entry.gate == Gate::Open).then_some(*queue))
+    pub(crate) fn last_sent(&self, queue: Queue) -> Option<&MessageRef> {
+        self.parts.get(&queue.batch()?)?.last_sent.as_ref()
     }
 
     /// Returns the time from which a message may be sent. A row waits for the start of its batch.
@@ -157,11 +156,11 @@ impl Inbox {
         now: Timestamp,
     ) -> (PartChange, Vec<(Queue, Gate)>) {
         let part = self.part(batch);
-        let mut change = state.map_or(PartChange::Nothing, |state| part.apply(state, now));
+        let mut change = state.map_or(PartChange::Nothing, |state| part.apply(state));
         if part.check_end(now) && change == PartChange::Nothing {
             change = PartChange::Expiry;
         }
-        let (mut changed, mut has_opened) = (Vec::new(), false);
+        let mut changed = Vec::new();
         for (queue, entry) in self
             .queues
             .iter_mut()
@@ -177,13 +176,9 @@ impl Inbox {
                 Gate::Cancelled => entry.reader.schedule_scan(LAST),
                 // Its rows leave the window.
                 Gate::Closed(_) => entry.reader.reload(),
-                Gate::Open | Gate::Unchecked | Gate::Held => {}
+                Gate::Open | Gate::Unchecked | Gate::Braked | Gate::Held => {}
             }
-            has_opened |= matches!((before, entry.gate), (Gate::Closed(_), Gate::Open));
             changed.push((*queue, entry.gate));
-        }
-        if has_opened {
-            self.freshness(batch).on_wait();
         }
         let next = self
             .queues
@@ -236,7 +231,7 @@ impl Inbox {
         });
     }
 
-    fn part(&mut self, batch: BatchId) -> &mut PartStatus {
+    pub(in crate::actor) fn part(&mut self, batch: BatchId) -> &mut PartStatus {
         self.queues.entry(Queue::Part(batch)).or_default();
         self.parts.entry(batch).or_default()
     }

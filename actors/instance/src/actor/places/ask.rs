@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use zajil_actors_limits::marketing_cap::Ticket;
+use zajil_actors_records::batch_parts::JudgedRow;
 use zajil_model::id::MessageId;
 use zajil_model::instance::send_window::WindowEntry;
 use zajil_model::instance::verdict::Place;
@@ -15,8 +16,14 @@ use crate::actor::daily_limit::ReplyWindow;
 use crate::actor::message_window::QueuedMessage;
 use crate::actor::{InstanceMsg, InstanceState};
 
-/// The next group asks when one in this many of a group is left.
-const LEFT_DIVISOR: usize = 4;
+/// Returns how many messages of a group are left when the next group asks. Rows are judged earlier,
+/// so that the marketing cap finds rows to ask for.
+const fn left_at_next_ask(count: Count, group: usize) -> usize {
+    match count {
+        Count::Contact => group / 2,
+        _ => group / 4,
+    }
+}
 
 impl InstanceState {
     pub(in crate::actor) fn ask_for_places(&mut self, now: Timestamp, mono: Mono) {
@@ -31,8 +38,11 @@ impl InstanceState {
         if places.unasked.is_empty() || places.asked_at.is_some() {
             return;
         }
-        places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
         places.asked_at = Some(mono);
+        if count == Count::Contact {
+            return self.ask_for_verdicts(now);
+        }
+        places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
         let (mut tickets, mut terms, mut ids) = (Vec::new(), Vec::new(), Vec::new());
         for id in std::mem::take(&mut places.unasked) {
             if let Some(place) = places.known.get_mut(&id) {
@@ -51,6 +61,7 @@ impl InstanceState {
             let decided = |taken: Vec<bool>| taken.into_iter().map(Some).collect();
             let taken = match count {
                 Count::Original => Box::pin(holders.take(&ids)).await.map(decided),
+                Count::Contact => return,
                 Count::MarketingCap => {
                     let caps = caps.for_numbers(is_simulated);
                     Box::pin(caps.take(account, &tickets)).await.map(decided)
@@ -128,6 +139,8 @@ impl InstanceState {
                 // A copy that may yet lose its row would take the person's place from the winner.
                 && (count == Count::Original
                     || self.place(Count::Original, message, false) == Place::Granted)
+                // So would a row that is going to be skipped.
+                && (count != Count::MarketingCap || self.has_passed(message))
         };
         let next = std::iter::once(first).chain(self.window.ready_of(first.queue));
         let group: Vec<_> = next.filter(lacks_place).take(size).collect();
@@ -140,11 +153,12 @@ impl InstanceState {
                 state: PlaceState::Asked,
                 use_by: now,
                 is_doubtful: entry.item.doubtful,
-                asks_for_more: index + group.len() / LEFT_DIVISOR == group.len(),
+                asks_for_more: index + left_at_next_ask(count, group.len()) == group.len(),
                 terms: Terms {
                     is_row: entry.queue.batch().is_some(),
                     is_closed: entry.item.window == ReplyWindow::Closed,
                 },
+                judged: JudgedRow::default(),
             };
             self.places[count].known.insert(entry.id, place);
             self.places[count].unasked.push(entry.id);

@@ -16,7 +16,7 @@ use zajil_model::message::refusal::Failure;
 use zajil_model::opt_outs::marketing_cap::{USE_WITHIN, frees_place};
 use zajil_model::time::backoff::Backoff;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::MessageRecord;
 
 use super::limit::LimitClient;
 use super::{COUNTS, Count, PlaceState, PlacesInCount};
@@ -108,48 +108,6 @@ impl InstanceState {
         }
     }
 
-    pub(in crate::actor) fn has_marketing_cap(&self) -> bool {
-        self.is_counted_in(Count::MarketingCap)
-    }
-
-    pub(in crate::actor) fn has_cap_place(&self, id: MessageId) -> bool {
-        let place = self.places[Count::MarketingCap].known.get(&id);
-        place.is_some_and(|place| place.state != PlaceState::Denied)
-    }
-
-    /// Forgets the places of waiting messages in the marketing cap, and returns the work that frees
-    /// them, also those that an earlier actor has taken. A message then has to ask again.
-    pub(in crate::actor) fn free_cap_places(
-        &mut self,
-        records: &[MessageRecord],
-    ) -> impl Future<Output = Result<(), EngineError>> + use<> {
-        let (places, me) = (&mut self.places[Count::MarketingCap], &self.me);
-        places.use_by = places.use_by.max(me.now() + USE_WITHIN);
-        let mut tickets = Vec::new();
-        for record in records {
-            // A request that is under way keeps its message busy until it is answered.
-            let known = places.known.get(&record.id());
-            if known.is_none_or(|place| place.state != PlaceState::Asked) {
-                places.known.remove(&record.id());
-                tickets.push(ticket_of(record, places.use_by));
-            }
-        }
-        let (context, account) = (Arc::clone(&me.context), me.instance.account);
-        let caps = context
-            .marketing_caps
-            .for_numbers(me.instance.is_simulated());
-        let (shard, epoch) = (me.handle.shard(), me.epoch());
-        async move {
-            let node = &context.node;
-            let holds_shard = || {
-                node.ownership
-                    .may_answer_for(shard, epoch, node.clock.mono())
-            };
-            let freed = run_while(holds_shard, caps.give_back(account, &tickets)).await;
-            freed.unwrap_or(Err(StoreError::NotOpen(shard).into()))
-        }
-    }
-
     /// Gives back the places of failed messages, and of those that are not about to be sent.
     pub(in crate::actor) fn give_places_back(
         &mut self,
@@ -232,8 +190,8 @@ fn send_returns(
             }
             match count {
                 _ if tickets.is_empty() => {}
-                // The next copy finds out by itself that the row is free.
-                Count::Original => {}
+                // The next copy finds out by itself that the row is free, and a verdict holds nothing.
+                Count::Original | Count::Contact => {}
                 Count::MarketingCap => caps.give_back(account, &tickets).await?,
                 Count::DailyLimit => {
                     send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))

@@ -56,10 +56,6 @@ impl StoredConsent {
     pub fn agrees(&self, contact: &Contact, only: &Filter, purpose: Purpose) -> bool {
         let answers = contact.answers.to_string();
         let cells = contact.cells().chain([(ANSWERS_COLUMN, answers.as_str())]);
-        self.cells_agree(&Vec::from_iter(cells), only, purpose)
-    }
-
-    pub fn cells_agree(&self, cells: &[(&str, &str)], only: &Filter, purpose: Purpose) -> bool {
         let cell = |(name, text)| match self.0.get::<str>(name) {
             Some((kind, declared_yes)) => Cell {
                 declared_yes,
@@ -67,7 +63,7 @@ impl StoredConsent {
             },
             None => Cell::plain(name, text, None),
         };
-        let cells = Vec::from_iter(cells.iter().copied().map(cell));
+        let cells = Vec::from_iter(cells.map(cell));
         let row = Row::new(&cells, only, true);
         judge(&row, Wanted::for_purpose(purpose)).verdict == RowDecision::Send
     }

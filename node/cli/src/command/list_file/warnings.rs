@@ -8,7 +8,7 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 21] = [
+const OF_ANY_BLOCK: [&str; 17] = [
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
     code::CONTACT_ZONE_UNKNOWN,
@@ -26,10 +26,6 @@ const OF_ANY_BLOCK: [&str; 21] = [
     code::CONDITION_UNMET_LATE,
     code::CONSENT_REFUSED_EARLIER,
     code::OPT_OUTS_TOO_WIDE,
-    code::DRAFT_VALUES_CHANGED,
-    code::NEW_VALUES_SENT,
-    code::RETRY_VALUES_STAY,
-    code::WAITING_VALUES_CHANGED,
 ];
 
 /// Warnings that no row has something. They hold only if every block has them.
@@ -48,7 +44,7 @@ const OF_LAST_BLOCK: [&str; 4] = [
 ];
 
 /// The values that tell two warnings with the same code apart.
-const SUBJECTS: [&str; 4] = ["batch", "columns", "condition", "name"];
+const SUBJECTS: [&str; 3] = ["columns", "condition", "name"];
 
 /// Drops warnings of other kinds, which the commands write themselves from the sums of all blocks.
 #[derive(Debug, Default)]
@@ -129,16 +125,5 @@ mod tests {
 
         let expected = [&first[0], &first[2], &second[0], &second[3]];
         assert_eq!(warnings.kept, expected.map(Cause::from));
-    }
-
-    #[test]
-    fn each_campaign_with_changed_values_is_named_once() {
-        let block = [7, 8].map(|batch| problem::draft_values_changed(batch, "`Due`"));
-        let mut warnings = BlockWarnings::default();
-
-        warnings.add(&Cause::of_warnings(&block));
-        warnings.add(&Cause::of_warnings(&block));
-
-        assert_eq!(warnings.kept, Cause::of_warnings(&block));
     }
 }

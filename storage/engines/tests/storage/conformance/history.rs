@@ -64,6 +64,7 @@ fn event(kind: u8, at: Timestamp) -> MessageEvent {
             retry_at: at + Duration::from_secs(5),
         },
         2 => MessageEvent::Scheduled(at + Duration::from_secs(3_600)),
+        3 if at.as_micros() % 3 == 0 => MessageEvent::TextChanged,
         3 => MessageEvent::Due,
         4 if at.as_micros() % 3 == 0 => MessageEvent::HeldBack,
         4 => MessageEvent::Acked,

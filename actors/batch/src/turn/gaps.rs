@@ -1,7 +1,7 @@
 //! Finds the placeholders that an empty cell leaves blank.
 //!
 //! A copy takes such a row with a warning, because its sender can still look at it. Nobody looks at
-//! a renewed row, so it must have no gap that the old row did not have.
+//! a changed text, so it must have no gap that the stored row did not have.
 
 use std::collections::BTreeSet;
 

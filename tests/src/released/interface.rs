@@ -15,6 +15,11 @@ const INTENDED: &[&str] = &[
     "PeriodFigures",
     "PUT /instances/{instance}/pacing",
     "PacingSet",
+    // Rows get the current values of their contacts at their turn.
+    "POST /batches/{id}/renew",
+    "zajil campaign renew",
+    // Three further causes, for a campaign that waits for its contacts.
+    "WaitCause:",
     // The progress of an upgrade node by node.
     "AwaitedNodeReport",
     "ClusterReport.upgrade_awaits",
@@ -34,6 +39,11 @@ pub fn file(name: &str) -> PathBuf {
     tests_folder().join("released").join(VERSION).join(name)
 }
 
+/// Whether a difference, or a command line that is refused, has an upgrade step.
+pub fn is_intended(change: &str) -> bool {
+    INTENDED.iter().any(|start| change.starts_with(start))
+}
+
 /// Returns the changes in `today` that would break a client of the last release by surprise.
 ///
 /// # Errors
@@ -45,6 +55,6 @@ pub fn unintended_breaks(name: &str, today: &Interface) -> Result<Vec<String>> {
     } else {
         released.requests_broken_by(today)
     };
-    changes.retain(|change| !INTENDED.iter().any(|start| change.starts_with(start)));
+    changes.retain(|change| !is_intended(change));
     Ok(changes)
 }

@@ -121,6 +121,7 @@ fn read(line: &str) -> Result<()> {
 fn command_lines_and_settings_of_the_last_release_are_valid() -> Result<()> {
     let mut lines = released_lines("commands.txt")?;
     lines.extend(released_lines("settings.txt")?);
+    lines.retain(|line| !interface::is_intended(line));
     // The quick build has no single sign-on, so only the full build checks its settings.
     lines.retain(|line| cfg!(feature = "full") || !line.contains("sso.issuer="));
 

@@ -474,3 +474,19 @@ async fn restore_gives_up_a_retry_that_may_have_left() {
     assert_eq!(obstacle.as_deref(), Some(code::AUTO_RETRY_RESTORED));
     assert_eq!(world.batch(id).await.retries, []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn newer_marketing_also_ends_a_retry_that_already_runs() {
+    let (mut world, id) = planning_a_retry().await;
+    let retry = world.running_retry(id, &[1]).await;
+    let other = world.add_instance("other").await;
+    world.start_batch(World::offer_of(&other), 1).await;
+    seconds(3).await;
+    assert_eq!(world.people_after(4), [0]);
+
+    world.resume_number().await;
+
+    assert_eq!(world.people_after(5), [1]);
+    let failures = world.batch(retry).await.failures;
+    assert_eq!(failures[0].failure.reason, Reason::NewerMarketing);
+}

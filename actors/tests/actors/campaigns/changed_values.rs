@@ -1,32 +1,95 @@
-//! Rows get the current values of their contacts, also through crashes.
+//! The channel gets the current values of a contact, and Zajil shows what the channel has got.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use serde_json::json;
 use tokio::time::sleep;
+use zajil_actors::batch::Progress;
 use zajil_actors::batch::store::BATCHES;
-use zajil_actors::batch::{KeptPeople, Progress, Provenance, Revision};
 use zajil_model::batch::check::{CheckPause, Checked};
 use zajil_model::batch::machine::Event;
+use zajil_model::batch::turn::brake::BrakeCause;
 use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::contacts::{Action, Membership};
 use zajil_model::id::BatchId;
-use zajil_model::message::lifecycle::Status;
+use zajil_model::instance::wait::WaitDetail;
+use zajil_model::message::refusal::Reason;
 use zajil_model::time::Clock as _;
 
-use crate::support::fast_forward;
-use shop::{Reminder, Shop, opens_soon, reminder};
+use super::seconds;
+use crate::support::whatsapp::DECLINED;
+use crate::support::{World, fast_forward, run_case, silent_once, text};
+use shop::{Nodes, Reminder, Shop, opens_soon, reminder};
 
 pub(crate) mod shop;
 mod week;
 
 const STEP: Duration = Duration::from_millis(100);
 
-fn amounts(amounts: [usize; 3]) -> Vec<Reminder> {
+fn amounts<const N: usize>(amounts: [usize; N]) -> Vec<Reminder> {
     let all = amounts.into_iter().enumerate();
     all.map(|(person, amount)| reminder(person, "ar", amount))
         .collect()
 }
 
 impl Shop {
+    fn world(&self) -> &World {
+        let Nodes::One(world) = &self.nodes else {
+            panic!("the shop has several nodes");
+        };
+        world
+    }
+
+    async fn await_frames(&self, count: usize) {
+        while self.nodes.whatsapp().frames().len() < count {
+            sleep(STEP / 100).await;
+        }
+    }
+
+    async fn regroup(&self, how: Membership, people: impl IntoIterator<Item = usize>) {
+        let ids = people.into_iter().map(|person| self.customers[person]);
+        let contacts = self.nodes.engine().contacts();
+        let changed = contacts.change_each(self.account, Action::Group(how, 5), ids.collect());
+        changed.await.unwrap();
+    }
+
+    async fn waits_for(&self, id: BatchId) -> Option<WaitDetail> {
+        self.world().batch(id).await.waiting[0].wait.detail.clone()
+    }
+
+    /// Returns a reminder that has passed its check, and whose sending hours begin in two minutes.
+    async fn checked_reminder(&self) -> BatchId {
+        let id = self
+            .reminder(|new| new.rules.hours = Some(opens_soon()))
+            .await;
+        self.command(id, BatchCommand::Start).await;
+        id
+    }
+
+    /// Returns what the only customer gets, whose amount is `first` at the first attempt, and `second`
+    /// two minutes later.
+    async fn two_attempts(
+        script: serde_json::Value,
+        [first, second]: [usize; 2],
+        crashes: bool,
+    ) -> Vec<Reminder> {
+        let mut shop = Self::open(false, 1).await;
+        shop.nodes.whatsapp().set_script(script);
+        let id = shop.reminder(|_| {}).await;
+        shop.set(0, &[("Due", &first.to_string())]).await;
+        shop.command(id, BatchCommand::Start).await;
+        shop.await_frames(1).await;
+        shop.command(id, BatchCommand::Pause).await;
+        shop.set(0, &[("Due", &second.to_string())]).await;
+        seconds(120).await;
+        if crashes {
+            shop.crash(id, true).await;
+        }
+        shop.command(id, BatchCommand::Resume).await;
+        shop.sent(id).await
+    }
+
     /// Returns a reminder that starts within two seconds. Customer 1 has since paid half.
     async fn outdated_reminder(&self) -> BatchId {
         let soon = self.clock.now() + Duration::from_secs(2);
@@ -41,7 +104,7 @@ impl Shop {
         }
     }
 
-    /// Returns a reminder in the pause that version 0.7 has stored for a changed value.
+    /// Returns a reminder in the pause that version 0.8 has stored for a changed value.
     async fn paused_by_values() -> (Self, BatchId) {
         let mut shop = Self::open(false, 3).await;
         let id = shop.outdated_reminder().await;
@@ -72,122 +135,196 @@ impl Shop {
     }
 }
 
+#[test]
+fn crash_at_any_moment_leaves_each_person_one_text() {
+    let last_amounts = (0..8).map(|steps| {
+        run_case(async {
+            let mut shop = Shop::open(false, 2).await;
+            let id = shop.outdated_reminder().await;
+            shop.slow_down(STEP);
+            shop.await_start(id).await;
+
+            sleep(STEP * steps).await;
+            shop.crash(id, true).await;
+            shop.set(1, &[("Due", "25")]).await;
+
+            let mut sent = shop.sent(id).await;
+            sent.dedup();
+            let is_one_text = [50, 25].iter().any(|due| sent == amounts([100, *due]));
+            assert!(is_one_text, "{steps}: {sent:?}");
+            sent.remove(1).2
+        })
+    });
+
+    let last_amounts = Vec::from_iter(last_amounts);
+    assert_eq!([&last_amounts[0], &last_amounts[7]], ["25", "50"]);
+}
+
 #[tokio::test(start_paused = true)]
-async fn crash_after_any_write_leaves_each_person_one_row() {
-    for writes in 0..6 {
-        let mut shop = Shop::open(false, 3).await;
-        shop.nodes
-            .whatsapp()
-            .set_script(serde_json::json!({ "idempotent": false }));
-        let id = shop.outdated_reminder().await;
-        shop.slow_down(STEP);
-        shop.await_start(id).await;
+async fn failed_append_loses_no_changed_text() {
+    for is_stored in [false, true] {
+        let shop = Shop::open(false, 1).await;
+        let id = shop.reminder(|_| {}).await;
+        shop.set(0, &[("Due", "50")]).await;
+        shop.faults.refuse_outcomes(usize::from(!is_stored));
+        shop.faults.fail_durable_claims(usize::from(is_stored));
 
-        sleep(STEP * writes / 2).await;
-        shop.crash(id, true).await;
+        shop.command(id, BatchCommand::Start).await;
 
-        assert_eq!(shop.sent(id).await, amounts([100, 50, 100]), "{writes}");
+        assert_eq!(shop.sent(id).await, amounts([50]));
+        assert!(shop.faults.claims() > 1);
+    }
+}
+
+#[test]
+fn message_that_may_have_arrived_is_resent_unchanged() {
+    for (first, crashes) in [(100, false), (100, true), (50, false), (50, true)] {
+        let sent = run_case(Shop::two_attempts(silent_once(), [first, 25], crashes));
+
+        assert_eq!(sent, vec![reminder(0, "ar", first); 2], "{crashes}");
+    }
+}
+
+#[test]
+fn refused_message_gets_the_values_of_its_next_attempt() {
+    for (second, crashes) in [(100, false), (100, true), (50, true), (25, false)] {
+        let script = json!({ "refusals": [{ "class": "temporary", "first_attempts": 1 }] });
+
+        let sent = run_case(Shop::two_attempts(script, [50, second], crashes));
+
+        let mut expected = [50, second].map(|due| reminder(0, "ar", due));
+        expected.sort();
+        assert_eq!(sent, expected, "{crashes}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn value_that_is_repaired_during_a_wait_skips_nobody() {
-    let shop = Shop::open(false, 3).await;
+async fn changed_text_has_the_token_of_its_row() {
+    let shop = Shop::open(false, 1).await;
     let id = shop
-        .reminder(|new| (new.rules.hours, new.text.only) = (Some(opens_soon()), Vec::new()))
+        .reminder(|new| {
+            new.text.channel_template = None;
+            new.text.content = "{{Due}} {{zajil_token}}".to_owned();
+        })
         .await;
-    shop.clock.set_ahead_by(3_600);
+    let batches = shop.nodes.engine().batches();
+    let rows = batches.messages(shop.account, id, None, None, 1).await;
+    let row = rows.unwrap().messages[0].id();
+    shop.set(0, &[("Due", "50")]).await;
+
     shop.command(id, BatchCommand::Start).await;
-    shop.set(2, &[("Due", "")]).await;
-    let first_check = shop.record(id).await.life().checked_at;
+    seconds(3).await;
 
-    fast_forward(13 * 3_600).await;
-    assert!(shop.record(id).await.life().checked_at > first_check);
-    shop.set(2, &[("Due", "7")]).await;
-    fast_forward(10 * 3_600).await;
-
-    assert_eq!(shop.sent(id).await, amounts([100, 100, 7]));
+    let token = shop.nodes.engine().link_token(row);
+    assert_eq!(shop.nodes.whatsapp().texts(), [format!("50 {token}")]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn refused_write_loses_no_row() {
+async fn row_gets_the_current_language_and_a_repaired_value() {
     let shop = Shop::open(false, 3).await;
-    let id = shop.outdated_reminder().await;
-    shop.faults.refuse_renewal();
+    let id = shop.checked_reminder().await;
 
-    // The next check finds nothing to replace, so only the old row can leave.
-    shop.await_start(id).await;
-    sleep(STEP).await;
-    shop.set(1, &[("Due", "100")]).await;
+    shop.set(0, &[("Language", "en")]).await;
+    shop.set(2, &[("Due", "")]).await;
+    seconds(60).await;
+    shop.set(2, &[("Due", "7")]).await;
 
-    assert_eq!(shop.sent(id).await, amounts([100, 100, 100]));
+    let expected = [(0, "en", 100), (1, "ar", 100), (2, "ar", 7)];
+    let expected = expected.map(|(person, language, due)| reminder(person, language, due));
+    assert_eq!(shop.sent(id).await, expected);
 }
 
 #[tokio::test(start_paused = true)]
-async fn cancel_at_any_moment_of_the_renewal_holds() {
-    for steps in 0..10 {
-        let shop = Shop::open(false, 3).await;
-        let id = shop
-            .reminder(|new| new.rules.hours = Some(opens_soon()))
+async fn automatic_retry_sends_the_current_values() {
+    let shop = Shop::open(false, 3).await;
+    let id = shop.reminder(|new| new.rules.retry_declined = true).await;
+    shop.set(2, &[("Due", "70")]).await;
+    shop.command(id, BatchCommand::Start).await;
+    shop.sent(id).await;
+    for row in 0..3 {
+        shop.world()
+            .fail(row, Reason::NotAllowed, DECLINED[0])
             .await;
-        let batches = shop.nodes.engine().batches();
-        let rows = batches
-            .messages(shop.account, id, None, None, 3)
-            .await
-            .unwrap();
-        shop.set(1, &[("Due", "50")]).await;
-        shop.slow_down(STEP);
-        let cancel = async {
-            sleep(STEP * steps / 2).await;
-            let instances = shop.nodes.engine().instances();
-            instances
-                .cancel(shop.account, rows.messages[1].id())
-                .await
-                .unwrap();
-        };
+    }
 
-        tokio::join!(shop.command(id, BatchCommand::Start), cancel);
-        sleep(Duration::from_secs(5)).await;
+    shop.set(0, &[("Due", "0")]).await;
+    shop.set(1, &[("Due", "50")]).await;
+    fast_forward(86_400 + 120).await;
 
-        let counts = batches.get(shop.account, id).await.unwrap().counts;
-        let counts = [Status::Pending, Status::Cancelled].map(|status| counts[status as usize]);
-        assert_eq!(counts, [2, 1], "{steps}");
+    let retry = shop.world().batch(id).await.retries[0];
+    let expected = [reminder(1, "ar", 50), reminder(2, "ar", 70)];
+    assert_eq!(shop.sent(retry).await, expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rows_that_fail_the_filter_are_skipped_however_many() {
+    let shop = Shop::open(false, 200).await;
+    let id = shop.checked_reminder().await;
+
+    for person in (0..200).filter(|person| person % 100 != 99) {
+        shop.set(person, &[("Due", "0")]).await;
+    }
+
+    let expected = [99, 199].map(|person| reminder(person, "ar", 100));
+    assert_eq!(shop.sent(id).await, expected);
+    let skipped = &shop.world().batch(id).await.failures[0];
+    assert_eq!(
+        (skipped.failure.reason, skipped.count),
+        (Reason::NotInFilter, 198)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_that_is_refilled_in_any_order_loses_nobody() {
+    const PEOPLE: usize = 200;
+    // These steps give the order of the list, its reverse, and a scattered one.
+    for step in [1, PEOPLE - 1, 77] {
+        let shop = Shop::open(false, PEOPLE as u64).await;
+        let id = shop.reminder(|_| {}).await;
+        shop.command(id, BatchCommand::Start).await;
+        shop.await_frames(10).await;
+
+        shop.regroup(Membership::Leave, 0..PEOPLE).await;
+        seconds(30).await;
+        let brake = WaitDetail::Brake(BrakeCause::LeftAudience);
+        assert_eq!(shop.waits_for(id).await, Some(brake));
+        let order = Vec::from_iter((0..PEOPLE).map(|place| place * step % PEOPLE));
+        for people in order.chunks(10) {
+            shop.regroup(Membership::Join, people.to_vec()).await;
+            seconds(2).await;
+        }
+
+        assert_eq!(shop.sent(id).await, amounts([100; PEOPLE]), "{step}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn pause_of_0_7_outlasts_the_upgrade_and_resume_sends_old_values() {
+async fn unreadable_contacts_stop_only_the_campaign_that_needs_them() {
+    let shop = Shop::open(false, 3).await;
+    let (world, id) = (shop.world(), shop.checked_reminder().await);
+    shop.faults.are_contacts_down.store(true, Ordering::Relaxed);
+    seconds(130).await;
+
+    let list = world.start_batch(world.offer_batch(), 3).await;
+    world.send(vec![text("+966500000009", "Your code")]).await;
+    seconds(2).await;
+
+    assert_eq!(world.whatsapp.frames().len(), 4);
+    fast_forward(20 * 60).await;
+    assert_eq!(shop.record(list).await.life().state, BatchState::Finished);
+    let brake = WaitDetail::Brake(BrakeCause::Unreadable);
+    assert_eq!(shop.waits_for(id).await, Some(brake));
+    shop.faults
+        .are_contacts_down
+        .store(false, Ordering::Relaxed);
+    assert_eq!(shop.sent(id).await, amounts([100; 3]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn pause_of_0_8_lasts_until_a_resume_sends_current_values() {
     let (shop, id) = Shop::paused_by_values().await;
 
     shop.command(id, BatchCommand::Resume).await;
 
-    assert_eq!(shop.sent(id).await, amounts([100, 100, 100]));
-}
-
-#[tokio::test(start_paused = true)]
-async fn renewing_a_campaign_in_that_pause_starts_a_new_one() {
-    let (shop, id) = Shop::paused_by_values().await;
-    let batches = shop.nodes.engine().batches();
-    let old = batches.replaceable(&shop.record(id).await).await.unwrap();
-    let revision = Revision {
-        text: old.record.text.clone(),
-        audience: old.record.audience.clone(),
-        exclude: old.record.exclude.clone(),
-        deleted_groups: old.record.deleted_groups(),
-        people: KeptPeople::All,
-        resumes: true,
-    };
-
-    let planned = batches
-        .plan_replacement(&old, None, revision)
-        .await
-        .unwrap();
-    let new = planned.record.id;
-    batches
-        .create_planned(planned, &Provenance::default(), Vec::new())
-        .await
-        .unwrap();
-
-    assert_eq!(shop.sent(new).await, amounts([100, 50, 100]));
-    assert_eq!(shop.record(id).await.replaced_by(), Some(new));
+    assert_eq!(shop.sent(id).await, amounts([100, 50, 100]));
 }

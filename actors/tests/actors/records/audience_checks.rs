@@ -1,16 +1,19 @@
 //! Tests of when a batch checks its audience, and of checks that are interrupted.
 
+use std::sync::Arc;
+
 use zajil_actors::batch::{
     BatchError, BatchSettings, BatchView, KeptPeople, Progress, Provenance, Revision, RowSource,
     UploadRow, part_state,
 };
+use zajil_actors_records::batch_parts::PartRules;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::batch::check::CheckPause;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::contacts::{Action, Membership};
 use zajil_model::id::{BatchId, ContactId};
 use zajil_model::message::refusal::Reason;
-use zajil_model::time::{Clock, Timestamp};
+use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowWrite, Table};
 
 use crate::records::batch_fixture::{BatchFixture, row, rows};
@@ -44,10 +47,10 @@ impl BatchFixture {
         self.batches.get(self.account.id, id).await.unwrap()
     }
 
-    /// Returns the time from which the instance holds the rows back, as it would read it.
-    async fn checked_until(&self, id: BatchId) -> Option<Timestamp> {
+    /// Returns the rules of the batch as its instance would read them.
+    async fn part_rules(&self, id: BatchId) -> Arc<PartRules> {
         let part = part_state(&*self.node.store, id, self.instances[0].id).await;
-        part.unwrap().unwrap().rules.checked_until
+        part.unwrap().unwrap().rules
     }
 
     async fn let_pass(&self, time: u64) {
@@ -75,26 +78,18 @@ impl BatchFixture {
 }
 
 #[tokio::test(start_paused = true)]
-async fn running_batch_is_checked_again_before_its_check_ends() {
+async fn running_batch_leaves_later_changes_to_the_turn() {
     let fixture = BatchFixture::new().await;
     let (id, members) = fixture.draft_to_club().await;
     fixture.command(id, BatchCommand::Start).await;
     let started = fixture.node.clock.now();
     fixture.leave(members[3]).await;
 
-    fixture.let_pass(11 * HOUR).await;
-    assert_eq!(fixture.reasons(), []);
-    assert_eq!(
-        fixture.checked_until(id).await,
-        Some(started + seconds(24 * HOUR))
-    );
-    fixture.let_pass(HOUR).await;
+    fixture.let_pass(13 * HOUR).await;
 
-    assert_eq!(fixture.reasons(), [Reason::LeftGroup]);
-    assert_eq!(
-        fixture.checked_until(id).await,
-        Some(started + seconds(36 * HOUR))
-    );
+    assert_eq!(fixture.reasons(), []);
+    let rules = fixture.part_rules(id).await;
+    assert_eq!((rules.is_checked, rules.checked_at), (true, Some(started)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -108,7 +103,7 @@ async fn resumed_batch_is_checked_first() {
         .delete(fixture.account.id, members[3])
         .await
         .unwrap();
-    assert!(fixture.checked_until(id).await < Some(fixture.node.clock.now()));
+    assert_eq!(fixture.part_rules(id).await.checked_at, None);
 
     fixture.command(id, BatchCommand::Resume).await;
 
@@ -124,7 +119,8 @@ async fn plain_list_is_never_checked() {
     fixture.command(id, BatchCommand::Start).await;
     fixture.let_pass(13 * HOUR).await;
 
-    assert_eq!(fixture.checked_until(id).await, None);
+    let rules = fixture.part_rules(id).await;
+    assert_eq!((rules.is_checked, rules.judges_lists), (false, false));
     assert_eq!(fixture.view(id).await.record.life().checked_at, None);
 }
 
@@ -234,7 +230,6 @@ async fn draft_that_begins_during_its_replacement_stays() {
         audience: Audience::default(),
         exclude: Audience::default(),
         people: KeptPeople::All,
-        resumes: false,
     };
     let planned = batches
         .plan_replacement(&old, None, revision)

@@ -72,7 +72,6 @@ pub(crate) struct FaultyStore {
     reads: AtomicUsize,
     cancels_to_refuse: AtomicUsize,
     outcomes_to_refuse: AtomicUsize,
-    renewals_to_refuse: AtomicUsize,
     refused: AtomicUsize,
     messages_read: AtomicUsize,
     /// Number of messages that were read by their id.
@@ -136,6 +135,8 @@ pub(crate) struct FaultyStore {
     slow_shard: Mutex<Option<(Shard, Duration)>>,
     /// Whether all reads and writes of rows fail.
     pub(crate) are_rows_down: AtomicBool,
+    /// Whether reads of single contacts fail.
+    pub(crate) are_contacts_down: AtomicBool,
     /// Delay of reads of single rows, and of the rows of many people.
     row_read_ms: AtomicU64,
     /// Reads of rows, plus the rows that scans have returned.
@@ -219,11 +220,6 @@ impl FaultyStore {
     /// Refuses the next `count` appends that contain outcomes.
     pub(crate) fn refuse_outcomes(&self, count: usize) {
         self.outcomes_to_refuse.store(count, Ordering::Relaxed);
-    }
-
-    /// Refuses the next append that replaces rows.
-    pub(crate) fn refuse_renewal(&self) {
-        self.renewals_to_refuse.store(1, Ordering::Relaxed);
     }
 
     /// Blocks the thread of the next accept until later accepts have overtaken it.
@@ -498,12 +494,7 @@ impl FaultyStore {
             left.try_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1))
                 .is_ok()
         };
-        let renews = matches!(
-            append.entries[..],
-            [Entry::Outcomes(_), Entry::Accept(_), ..]
-        );
         (cancels && one_less(&self.cancels_to_refuse))
-            || (renews && one_less(&self.renewals_to_refuse))
             || (outcomes && one_less(&self.outcomes_to_refuse))
     }
 }

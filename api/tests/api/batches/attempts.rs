@@ -105,7 +105,6 @@ async fn unfinished_change_of_a_follow_up_blocks_no_retry() {
         exclude: old.record.exclude.clone(),
         deleted_groups: old.record.deleted_groups(),
         people: KeptPeople::All,
-        resumes: false,
     };
     let planned = batches
         .plan_replacement(&old, None, revision)

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use zajil_model::batch::turn::brake::BRAKE_PATIENCE;
 use zajil_model::id::{BatchId, Epoch};
 use zajil_model::message::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_storage::{Append, Entry, MessageLog};
@@ -107,6 +108,12 @@ pub(crate) async fn fates(server: &TestServer, id: BatchId) -> Vec<String> {
     fates
 }
 
+/// The same for a batch that first waits a quarter of an hour for its contacts.
+pub(crate) async fn fates_after_brake(server: &TestServer, id: BatchId) -> Vec<String> {
+    tokio::time::sleep(BRAKE_PATIENCE).await;
+    fates(server, id).await
+}
+
 #[tokio::test(start_paused = true)]
 async fn scheduled_batch_follows_the_changes_as_its_mode_says() {
     let checked = "01 sent, 02 contact_deleted, 03 left_group, 04 excluded, 05 contact_deleted";
@@ -132,7 +139,7 @@ async fn scheduled_batch_follows_the_changes_as_its_mode_says() {
         join_group(&server, &number(7), "P7", CLUB).await;
         change_group(&server, BUYERS, "add", 7).await;
 
-        assert_eq!(fates(&server, id).await.join(", "), expected);
+        assert_eq!(fates_after_brake(&server, id).await.join(", "), expected);
         assert_eq!(shown(&server, id).await["state"], "finished");
         let report = server.get(&format!("/batches/{id}/report.csv")).await.text;
         assert_eq!(

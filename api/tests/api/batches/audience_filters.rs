@@ -249,26 +249,11 @@ async fn widened_filter_warns_only_of_rows_of_files() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn check_pauses_for_an_unclear_date_or_for_nobody() {
-    for (cells, cause, query, expected) in [
-        (
-            ["2026-12-05", "05/12/2026"],
-            "paused_by_unclear_cells",
-            "?date_order=day_first",
-            "01 sent, 02 sent",
-        ),
-        (
-            ["2026-12-05", "05/12/2026"],
-            "paused_by_unclear_cells",
-            "",
-            "01 sent, 02 not_in_filter",
-        ),
-        (
-            ["2020-01-01", ""],
-            "paused_by_filter",
-            "",
-            "01 not_in_filter, 02 not_in_filter",
-        ),
+async fn check_pauses_for_an_unclear_date() {
+    let cells = ["2026-12-05", "05/12/2026"];
+    for (query, expected) in [
+        ("?date_order=day_first", "01 sent, 02 sent"),
+        ("", "01 sent, 02 not_in_filter"),
     ] {
         let server = with_club(2).await;
         let list =
@@ -282,12 +267,30 @@ async fn check_pauses_for_an_unclear_date_or_for_nobody() {
         import(&server, "", &list(cells)).await;
 
         assert_eq!(fates(&server, id).await, ["01 pending", "02 pending"]);
-        assert_eq!(shown(&server, id).await["pause"]["cause"]["code"], cause);
+        assert_eq!(
+            shown(&server, id).await["pause"]["cause"]["code"],
+            "paused_by_unclear_cells"
+        );
 
         import(&server, query, &list(cells)).await;
         post(&server, id, "resume", json!({})).await;
         assert_eq!(fates(&server, id).await.join(", "), expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_finishes_if_nobody_meets_its_filter_any_more() {
+    let server = with_shop().await;
+    let id = to_club(
+        &server,
+        json!({ "only": ["City=Riyadh"], "start_at": SOON }),
+    )
+    .await;
+
+    set(&server, 3, json!({ "City": "Abha" })).await;
+
+    assert_eq!(fates(&server, id).await, ["03 not_in_filter"]);
+    assert_eq!(shown(&server, id).await["state"], "finished");
 }
 
 #[tokio::test(start_paused = true)]

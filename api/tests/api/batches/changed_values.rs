@@ -6,9 +6,11 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 use zajil_model::id::BatchId;
 
-use crate::batches::audience_checks::{CLUB, SOON, contact_path, fates, number, post, shown};
-use crate::batches::audiences::{batch, create, messages, take};
-use crate::batches::upload;
+use crate::batches::audience_checks::{
+    BUYERS, CLUB, SOON, change_group, contact_path, fates, number, post, shown,
+};
+use crate::batches::audience_waits::opens_soon;
+use crate::batches::audiences::{cancel_and_retry, create, messages, rows_of};
 use crate::batches::whole_campaigns::to_club;
 use crate::contacts::import;
 use crate::support::{TestResponse, TestServer};
@@ -64,52 +66,91 @@ async fn row_of(server: &TestServer, id: BatchId, person: u8) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn campaign_starts_by_itself_with_the_current_amounts() {
-    let (server, id) = with_reminder(json!({})).await;
+async fn nobody_is_told_what_they_owed_at_the_start() {
+    let server = TestServer::new().await;
+    let import_amounts = async |amounts: [u32; 4]| {
+        let rows = (1..)
+            .zip(amounts)
+            .map(|(person, due)| format!("{},{due}\n", number(person)));
+        let list = format!("phone,Due\n{}", String::from_iter(rows));
+        import(&server, &format!("?group_id={CLUB}"), &list).await
+    };
+    import_amounts([900; 4]).await;
+    let blocked = format!("/contact-groups/{BUYERS}");
+    server
+        .call("PUT", &blocked, json!({ "name": "Blocked" }))
+        .await;
+    let fields = json!({
+        "content": "{{Due}} due", "only": ["Due>0"], "exclude": { "group_id": BUYERS },
+        "sending_hours": opens_soon(), "start_now": true,
+    });
+    let id = create(&server, to_club(&fields)).await;
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(shown(&server, id).await["phase"], "sending");
 
-    let imported = owe(&server, ["0", "50", "300"]).await;
+    import_amounts([0, 900, 900, 50]).await;
+    change_group(&server, BUYERS, "add", 2).await;
+    server.delete(&contact_path(&server, 3).await).await;
 
-    assert_eq!(
-        imported.cause("new_values_sent")["values"]["columns"],
-        "`Due`"
-    );
-    assert_eq!(
-        fates(&server, id).await,
-        ["01 not_in_filter", "02 sent", "03 sent"]
-    );
-    assert_eq!(texts(&server, id).await, ["300 due", "50 due", "900 due"]);
-    assert_eq!(shown(&server, id).await["state"], "finished");
+    let expected = "01 not_in_filter, 02 excluded, 03 contact_deleted, 04 sent";
+    assert_eq!(fates(&server, id).await.join(", "), expected);
+    assert_eq!(messages(&server, id).await.1[3], "50 due");
 }
 
 #[tokio::test(start_paused = true)]
-async fn replaced_row_is_in_no_count_list_or_event() {
+async fn changed_row_keeps_its_id_and_its_line() {
     let (server, id) = with_reminder(json!({})).await;
-    let before = [row_of(&server, id, 2).await, row_of(&server, id, 3).await];
+    let row = row_of(&server, id, 2).await;
+    let line = async || {
+        let report = format!("/batches/{id}/report.csv?columns=list");
+        let report = server.get(&report).await.text;
+        let [names, _, cells, _] = Vec::from_iter(report.lines())[..] else {
+            panic!("{report}");
+        };
+        let cells = Vec::from_iter(names.split(',').zip(cells.split(',')));
+        let cell = |name| cells.iter().find(|cell| cell.0 == name).expect(&report).1;
+        [cell("line"), cell("Due")].join(" ")
+    };
+    assert_eq!(line().await, "2 700");
 
     owe(&server, ["900", "50", "300"]).await;
-    fates(&server, id).await;
 
-    assert_ne!(row_of(&server, id, 2).await, before[0]);
-    assert_eq!(row_of(&server, id, 3).await, before[1]);
-    let batch = shown(&server, id).await;
-    let counts = ["/rows_received", "/taken", "/by_status/cancelled"];
+    assert_eq!(fates(&server, id).await, ALL_SENT);
+    assert_eq!(row_of(&server, id, 2).await, row);
+    assert_eq!(line().await, "2 50");
+    let message = server.get(&format!("/messages/{row}")).await.data();
+    assert_eq!(message["content"], "50 due");
+    let listed = server.get("/messages").await.data();
     assert_eq!(
-        counts.map(|count| batch.pointer(count).unwrap().clone()),
-        [3, 3, 0]
+        (&listed["total"], &listed["data"][1]["content"]),
+        (&json!(3), &json!("50 due"))
     );
-    assert_eq!(server.get("/messages").await.data()["total"], 3);
-    let changes = server.get("/messages/changes").await.text;
-    assert_eq!(
-        before.map(|row| changes.contains(&row.to_string())),
-        [false, true]
+    assert_eq!(shown(&server, id).await["rows_received"], 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_text_is_exported_until_its_erasure() {
+    let (server, id) = with_reminder(json!({})).await;
+    owe_in(&server, ["900", "700", "31.25"], "Jeddah").await;
+    fates(&server, id).await;
+    owe(&server, ["900", "700", "0"]).await;
+    let (person, row) = (
+        format!("/people/{}", number(3)),
+        row_of(&server, id, 3).await,
     );
+    let mentions = async |path: &str| {
+        let text = server.get(path).await.text;
+        ["31.25 due", "Jeddah"].map(|words| text.contains(words))
+    };
+    let export = format!("{person}/export");
+    assert_eq!(mentions(&export).await, [true, true]);
+
+    assert_eq!(server.delete(&person).await.status, 200);
+
     let report = format!("/batches/{id}/report.csv?columns=list");
-    let report = server.get(&report).await.text;
-    let rows = Vec::from_iter(report.lines().filter(|row| row.contains("501110102")));
-    assert!(
-        matches!(rows[..], [row] if row.split(',').any(|cell| cell == "50")),
-        "{report}"
-    );
+    for path in [&export, &report, "/messages", &format!("/messages/{row}")] {
+        assert_eq!(mentions(path).await, [false, false], "{path}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -175,16 +216,6 @@ async fn campaign_that_paused_itself_says_what_is_at_stake() {
     owe(&server, ["", "", "300"]).await;
     fates(&server, id).await;
 
-    let renewed = post(&server, id, "renew", Value::Null).await;
-    let repaired = owe(&server, ["90", "50", "300"]).await;
-
-    assert!(
-        renewed.has_cause("paused_by_invalid_values"),
-        "{}",
-        renewed.text
-    );
-    let warning = repaired.cause("new_values_sent")["message"].to_string();
-    assert!(warning.contains("before you resume"), "{warning}");
     let batch = shown(&server, id).await;
     assert_eq!(
         (&batch["phase"], &batch["expiring"]),
@@ -193,40 +224,60 @@ async fn campaign_that_paused_itself_says_what_is_at_stake() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn values_are_renewed_until_the_first_message_leaves() {
-    let (server, id) = with_reminder(json!({})).await;
-    switch_number(&server, "pause").await;
-    owe(&server, ["900", "60", "300"]).await;
-    fates(&server, id).await;
+async fn values_also_change_after_the_first_message_unless_fixed() {
+    for (mode, expected) in [
+        ("checked", ["900 due", "50 due", "30 due"]),
+        ("fixed", ["900 due", "700 due", "300 due"]),
+    ] {
+        let (server, id) = with_reminder(json!({
+            "rate": { "count": 1, "per": "minute" }, "start_at": null, "start_now": true,
+            "audience_mode": mode,
+        }))
+        .await;
+        sleep(Duration::from_secs(10)).await;
 
-    let imported = owe(&server, ["90", "50", "300"]).await;
-    switch_number(&server, "resume").await;
+        owe(&server, ["90", "50", "30"]).await;
 
-    assert!(imported.has_cause("new_values_sent"), "{}", imported.text);
-    assert_eq!(fates(&server, id).await, ALL_SENT);
-    assert_eq!(texts(&server, id).await, ["300 due", "50 due", "90 due"]);
+        assert_eq!(fates(&server, id).await, ALL_SENT);
+        assert_eq!(messages(&server, id).await.1, expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]
-async fn values_stay_after_the_first_message_and_if_fixed() {
-    let slow =
-        json!({ "rate": { "count": 1, "per": "minute" }, "start_at": null, "start_now": true });
-    for fields in [slow, json!({ "audience_mode": "fixed" })] {
-        let (server, id) = with_reminder(fields).await;
-        sleep(Duration::from_secs(10)).await;
-        switch_number(&server, "pause").await;
+async fn retry_sends_the_current_values() {
+    let (server, first) = with_reminder(json!({})).await;
+    let retry = cancel_and_retry(&server, first).await;
 
-        let imported = owe(&server, ["90", "50", "30"]).await;
-        switch_number(&server, "resume").await;
+    owe(&server, ["0", "50", "300"]).await;
+    post(&server, retry, "start", json!({})).await;
 
-        assert!(
-            imported.has_cause("waiting_values_changed"),
-            "{}",
-            imported.text
-        );
-        assert_eq!(fates(&server, id).await, ALL_SENT);
-        assert_eq!(texts(&server, id).await, ["300 due", "700 due", "900 due"]);
-    }
+    assert_eq!(
+        fates(&server, retry).await,
+        ["01 not_in_filter", "02 sent", "03 sent"]
+    );
+    assert_eq!(messages(&server, retry).await.1[1..], ["50 due", "300 due"]);
+    assert_eq!(messages(&server, first).await.1[1], "700 due");
+}
+
+#[tokio::test(start_paused = true)]
+async fn test_message_has_the_current_values() {
+    let (server, id) = with_reminder(json!({})).await;
+    owe(&server, ["50", "", "300"]).await;
+    let test = async |row: u32| {
+        post(
+            &server,
+            id,
+            "test",
+            json!({ "recipients": [number(9)], "row": row }),
+        )
+        .await
+    };
+
+    let (sent, refused) = (test(0).await.data(), test(1).await);
+
+    let message = format!("/messages/{}", sent[0]["message_id"]);
+    assert_eq!(server.get(&message).await.data()["content"], "50 due");
+    assert_eq!(refused.field_causes(), ["row: test_values_invalid"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -248,46 +299,7 @@ async fn cancelled_and_erased_rows_never_return() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn old_id_cancels_the_row_that_has_replaced_it() {
-    let (server, id) = with_reminder(json!({})).await;
-    let old = row_of(&server, id, 2).await;
-    switch_number(&server, "pause").await;
-    owe(&server, ["900", "50", "300"]).await;
-    fates(&server, id).await;
-
-    let cancelled = server
-        .post(&format!("/messages/{old}/cancel"), json!({}))
-        .await;
-    switch_number(&server, "resume").await;
-
-    assert_eq!(cancelled.status, 200, "{}", cancelled.text);
-    assert_eq!(
-        fates(&server, id).await,
-        ["01 sent", "02 cancelled", "03 sent"]
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn upload_that_counts_without_renewed_rows_loses_nobody() {
-    let server = TestServer::new().await;
-    owe(&server, ["900", "700", "300"]).await;
-    let id = create(&server, batch("{{Due}} due")).await;
-    take(&server, id, json!({ "group_id": CLUB })).await;
-    owe(&server, ["900", "50", "300"]).await;
-    post(&server, id, "start", json!({})).await;
-    let upload_from = async |from| {
-        let path = format!("/batches/{id}/recipients?from_row={from}");
-        upload(&server, &path, "text/csv", "phone,Due\n+966501110104,5\n").await
-    };
-
-    let refused = upload_from(3).await;
-
-    assert_eq!(refused.cause("rows_differ")["values"]["next"], "4");
-    assert_eq!(upload_from(4).await.data()["taken"], 4);
-}
-
-#[tokio::test(start_paused = true)]
-async fn row_moves_to_the_new_time_zone_of_its_contact() {
+async fn row_waits_for_the_new_time_zone_of_its_contact() {
     let server = TestServer::new().await;
     let live = async |zone: &str| {
         let list = format!("phone,time_zone\n+966501110101,UTC\n+966501110102,{zone}\n");
@@ -300,17 +312,19 @@ async fn row_moves_to_the_new_time_zone_of_its_contact() {
         to_club(&json!({ "content": "Hi", "sending_hours": hours, "start_at": SOON })),
     )
     .await;
-    let unchanged = row_of(&server, id, 1).await;
 
-    let imported = live("America/New_York").await;
+    // It is an hour earlier there.
+    live("Atlantic/Azores").await;
 
-    assert!(imported.has_cause("new_values_sent"), "{}", imported.text);
     assert_eq!(fates(&server, id).await, ["01 sent", "02 pending"]);
-    assert_eq!(row_of(&server, id, 1).await, unchanged);
+    tokio::time::advance(Duration::from_mins(50)).await;
+    sleep(Duration::from_mins(2)).await;
+    assert_eq!(shown(&server, id).await["by_status"]["pending"], 1);
+    assert_eq!(fates(&server, id).await, ["01 sent", "02 sent"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn old_row_leaves_its_place_in_the_marketing_cap() {
+async fn changed_row_takes_one_place_in_the_marketing_cap() {
     let (server, id) = with_reminder(json!({})).await;
     let caps = server.engine.marketing_caps();
     caps.set(server.account, "1/7d".parse().ok()).await.unwrap();
@@ -326,41 +340,11 @@ async fn old_row_leaves_its_place_in_the_marketing_cap() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn renewed_draft_starts_at_its_time() {
-    let (server, id) = with_reminder(json!({})).await;
-    owe(&server, ["900", "50", "300"]).await;
-
-    let renewed = post(&server, id, "renew", Value::Null).await.data();
-
-    assert_eq!(renewed["phase"], "scheduled");
-    let new = BatchId::new(renewed["id"].as_u64().unwrap()).unwrap();
-    assert_eq!(texts(&server, new).await, ["300 due", "50 due", "900 due"]);
-    assert_eq!(fates(&server, new).await, ALL_SENT);
-    assert_eq!(shown(&server, id).await["phase"], "replaced");
-}
-
-#[tokio::test(start_paused = true)]
-async fn change_that_no_message_shows_replaces_no_row() {
-    let (server, id) = with_reminder(json!({})).await;
-    let before = row_of(&server, id, 3).await;
-
-    let moved = owe_in(&server, ["900", "700", "300"], "Jeddah").await;
-
-    assert!(!moved.has_cause("new_values_sent"), "{}", moved.text);
-    assert_eq!(fates(&server, id).await, ALL_SENT);
-    assert_eq!(row_of(&server, id, 3).await, before);
-}
-
-#[tokio::test(start_paused = true)]
 async fn first_value_of_a_contact_replaces_the_default() {
     let (server, id) = with_reminder(json!({ "content": "Hi {{Title|there}}" })).await;
 
-    let imported = import(&server, "", "phone,Title\n+966501110102,Doctor\n").await;
+    import(&server, "", "phone,Title\n+966501110102,Doctor\n").await;
 
-    assert_eq!(
-        imported.cause("new_values_sent")["values"]["columns"],
-        "`Title`"
-    );
     fates(&server, id).await;
     assert_eq!(
         texts(&server, id).await,
@@ -369,39 +353,33 @@ async fn first_value_of_a_contact_replaces_the_default() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn single_change_says_which_values_are_sent() {
-    let (server, id) = with_reminder(json!({ "retry_declined": true })).await;
-    let path = contact_path(&server, 2).await;
-    let warnings = async |column: &str, text: &str| {
-        let changed = server
-            .call("PATCH", &path, json!({ "columns": { column: text } }))
-            .await;
-        ["new_values_sent", "retry_values_stay"].map(|code| changed.has_cause(code))
-    };
-
-    assert_eq!(warnings("Due", "700").await, [false, false]);
-    assert_eq!(warnings("City", "Taif").await, [false, false]);
-    assert_eq!(warnings("Due", "50").await, [true, false]);
-    fates(&server, id).await;
-    assert_eq!(shown(&server, id).await["phase"], "retry_planned");
-    assert_eq!(warnings("Due", "40").await, [false, true]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn follow_up_keeps_the_values_that_were_sent() {
-    let (server, first) = with_reminder(json!({})).await;
-    owe(&server, ["90", "700", "300"]).await;
-    fates(&server, first).await;
-    let audience = json!({ "batches": [{ "batch_id": first, "outcome": "all" }] });
-    let fields = json!({ "content": "Still {{Due}}", "audience": audience, "duplicates": "keep" });
-    let second = create(&server, to_club(&fields)).await;
-
-    let imported = owe(&server, ["90", "50", "300"]).await;
-
-    let warning = imported.cause("waiting_values_changed");
-    assert_eq!(warning["values"]["batch"], second.to_string());
-    assert_eq!(
-        texts(&server, second).await,
-        ["Still 300", "Still 700", "Still 90"]
+async fn follow_up_obeys_the_contacts_unless_it_or_its_source_is_fixed() {
+    let as_sent = (ALL_SENT, ["Still 90", "Still 700"]);
+    let current = (
+        ["01 sent", "02 sent", "03 contact_deleted"],
+        ["Still 90", "Still 50"],
     );
+    let as_uploaded = (ALL_SENT, ["Still 900", "Still 700"]);
+    for (modes, (expected, texts)) in [
+        (["checked", "checked"], current),
+        (["checked", "fixed"], as_sent),
+        (["fixed", "checked"], as_uploaded),
+    ] {
+        let (server, first) = with_reminder(json!({ "audience_mode": modes[0] })).await;
+        owe(&server, ["90", "700", "300"]).await;
+        post(&server, first, "start", json!({})).await;
+        fates(&server, first).await;
+        let fields = json!({
+            "content": "Still {{Due}}", "audience": rows_of(first, "all"), "audience_mode": modes[1],
+        });
+        let second = create(&server, to_club(&fields)).await;
+        sleep(Duration::from_secs(1)).await;
+
+        owe(&server, ["90", "50", "300"]).await;
+        server.delete(&contact_path(&server, 3).await).await;
+        post(&server, second, "start", json!({})).await;
+
+        assert_eq!(fates(&server, second).await, expected, "{modes:?}");
+        assert_eq!(messages(&server, second).await.1[..2], texts, "{modes:?}");
+    }
 }

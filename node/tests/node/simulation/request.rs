@@ -23,8 +23,7 @@ use super::world::World;
 const WRITES: u32 = 6;
 
 /// Routes after which a batch may do what its state in a backup does not tell.
-const COMMANDS: [&str; 8] = [
-    "renew_batch",
+const COMMANDS: [&str; 7] = [
     "replace_batch",
     "start_batch",
     "resume_batch",

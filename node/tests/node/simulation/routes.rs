@@ -111,7 +111,6 @@ pub(super) const OPERATIONS: &[Operation] = &[
     call("update_batch", 2).of("$unfinished").body("$change").view("/batches/$batch start_at end_at rate").audit("batch.updated"),
     call("retry_batch", 6).of("$ended").body("$retry").view("/batches/$batch retries").audit("batch.retried"),
     call("replace_batch", 1).of("$draft").body("$replacement").view("/batches/$batch replaced_by").audit("batch.updated"),
-    call("renew_batch", 1).of("$draft").view("/batches/$batch replaced_by").audit("batch.updated"),
     call("create_draft", 1).body(r#"{"forms":{"message":"name=$serial"}}"#).view("/drafts id").audit("draft.created"),
     call("update_draft", 1).of("$form").body("$draft_change").view(DRAFT),
     call("upload_draft_list", 1).of("$form").body("$list").view(DRAFT).audit("draft"),

@@ -24,7 +24,7 @@ use zajil_storage::Store;
 use crate::support::batches::{club, copy_audience, new_batch};
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::test_cluster::TestCluster;
-use crate::support::{WhatsApp, World, WrongClock, per_second};
+use crate::support::{Frame, WhatsApp, World, WrongClock, per_second};
 
 /// What a person has got: their place in the shop, the language and the amount.
 pub(crate) type Reminder = (usize, String, String);
@@ -40,7 +40,7 @@ pub(crate) struct Shop {
     pub(crate) clock: Arc<WrongClock>,
     pub(crate) account: AccountId,
     pub(crate) instance: Arc<Instance>,
-    customers: Vec<ContactId>,
+    pub(crate) customers: Vec<ContactId>,
     audience: Audience,
 }
 
@@ -161,7 +161,8 @@ impl Shop {
         }
     }
 
-    /// Waits until a batch has finished, and returns what the channel has got of it.
+    /// Waits until a batch has finished, and returns what the channel has got of it. Also checks that
+    /// each row shows the text of its last attempt.
     pub(crate) async fn sent(&self, id: BatchId) -> Vec<Reminder> {
         let (batches, mut sent) = (self.nodes.engine().batches(), Vec::new());
         let mut view = batches.get(self.account, id).await.unwrap();
@@ -172,23 +173,14 @@ impl Shop {
             view = batches.get(self.account, id).await.unwrap();
         }
         assert_eq!(view.counts.iter().sum::<u64>(), view.progress.accepted);
-        for frame in self.nodes.whatsapp().frames() {
-            let row = self.nodes.store().message(frame.id).await.unwrap().unwrap();
-            if let (Payload::Template(template), true) =
-                (&row.message().payload, row.chunk.queue.batch() == Some(id))
-            {
-                let parts: Value =
-                    serde_json::from_str(template.components.as_ref().unwrap()).unwrap();
-                let amount = parts
-                    .pointer("/0/parameters/0/text")
-                    .and_then(Value::as_str)
-                    .unwrap()
-                    .to_owned();
-                let person = frame.recipient.to_string()["+96650".len()..]
-                    .parse()
-                    .unwrap();
-                sent.push((person, template.language.to_string(), amount));
+        let rows = batches.messages(self.account, id, None, None, self.customers.len());
+        let frames = self.nodes.whatsapp().frames();
+        for row in rows.await.unwrap().messages {
+            let own = Vec::from_iter(frames.iter().filter(|frame| frame.id == row.id()));
+            if let Some(last) = own.last() {
+                assert_eq!(row.message().payload, last.payload);
             }
+            sent.extend(own.into_iter().map(reminder_in));
         }
         sent.sort();
         sent
@@ -216,6 +208,20 @@ impl Nodes {
             Self::Three(cluster) => &*cluster.store,
         }
     }
+}
+
+fn reminder_in(frame: &Frame) -> Reminder {
+    let Payload::Template(template) = &frame.payload else {
+        panic!("no reminder: {frame:?}");
+    };
+    let parts: Value = serde_json::from_str(template.components.as_ref().unwrap()).unwrap();
+    let amount = parts[0]["parameters"][0]["text"].as_str().unwrap();
+    let person = frame.recipient.to_string()["+96650".len()..].parse();
+    (
+        person.unwrap(),
+        template.language.to_string(),
+        amount.to_owned(),
+    )
 }
 
 pub(crate) fn reminder(person: usize, language: &str, amount: usize) -> Reminder {

@@ -168,7 +168,7 @@ async fn pause_during_the_copy_holds_every_row() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn campaign_that_was_paused_during_its_copy_can_be_renewed() {
+async fn campaign_that_was_paused_during_its_copy_can_be_edited() {
     let shop = Shop::new(1).await;
     let id = shop.half_copied(shop.batch(), shop.group().await).await;
     shop.command_during_copy(id, BatchCommand::Pause).await;
@@ -180,7 +180,6 @@ async fn campaign_that_was_paused_during_its_copy_can_be_renewed() {
         exclude: Audience::default(),
         deleted_groups: record.deleted_groups(),
         people: KeptPeople::All,
-        resumes: true,
     };
 
     let old = batches.replaceable(&record).await.unwrap();
@@ -195,8 +194,9 @@ async fn campaign_that_was_paused_during_its_copy_can_be_renewed() {
         .unwrap();
     batches.await_order(shop.account, new).await.unwrap();
 
-    assert_eq!(shop.end_of(new).await, (BatchState::Paused, 0));
-    shop.command_during_copy(new, BatchCommand::Resume).await;
+    assert_eq!(shop.view(new).await.record.life().state, BatchState::Draft);
+    assert_eq!(shop.cluster.whatsapp.frames().len(), 0);
+    shop.command_during_copy(new, BatchCommand::Start).await;
     assert_eq!(shop.end_of(new).await, (BatchState::Finished, PEOPLE));
 }
 

@@ -66,7 +66,7 @@ async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
             record => record?,
         };
         if call.query.as_campaigns == Some(true) {
-            record = call.batches().attempts().first_attempt(record).await?;
+            record = call.batches().first_attempt(record).await?;
             for row in data.iter_mut().filter(|row| row.batch_id == Some(id.get())) {
                 row.batch_id = Some(record.id.get());
             }
@@ -95,7 +95,7 @@ async fn filtered_batches(call: &Call<ListReplies>) -> Answer<Vec<BatchId>> {
             Err(BatchError::NotFound) => return Ok(ids),
             record => record?,
         };
-        let retries = call.batches().attempts().retried(&record).await?.retries;
+        let retries = call.batches().retried(&record).await?.retries;
         ids.extend(retries.iter().map(|retry| retry.id));
     }
     Ok(ids)

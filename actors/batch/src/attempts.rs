@@ -41,22 +41,10 @@ pub const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(
 )
 .prefixed("attempts");
 
-/// Finds the retries and follow-ups of a campaign, and counts their rows together.
-#[derive(Clone, Copy, Debug)]
-pub struct BatchAttempts<'a> {
-    batches: &'a Batches,
-}
-
 impl Batches {
-    pub fn attempts(&self) -> BatchAttempts<'_> {
-        BatchAttempts { batches: self }
-    }
-}
-
-impl BatchAttempts<'_> {
     #[boxed]
     pub async fn relatives(&self, record: &BatchRecord) -> Result<Relatives, BatchError> {
-        Ok(stored_relatives(self.batches.store(), record.id).await?)
+        Ok(stored_relatives(self.store(), record.id).await?)
     }
 
     /// Links a batch to the sources of its audience, as their attempt or their reminder.
@@ -66,7 +54,7 @@ impl BatchAttempts<'_> {
         audience: &Audience,
     ) -> Result<(), BatchError> {
         self.link_follow_up(record, audience).await?;
-        reminders::link(self.batches.store(), record, audience).await
+        reminders::link(self.store(), record, audience).await
     }
 
     /// Links a batch to those sources of its audience of which it is an attempt.
@@ -76,7 +64,7 @@ impl BatchAttempts<'_> {
         audience: &Audience,
     ) -> Result<(), BatchError> {
         for rows in &audience.batches {
-            let source = self.batches.record(record.account, rows.batch).await?;
+            let source = self.record(record.account, rows.batch).await?;
             if is_attempt(record, rows, &source) {
                 let attempt = Attempt {
                     batch: record.id,
@@ -85,7 +73,7 @@ impl BatchAttempts<'_> {
                 // Otherwise a newsletter that is a copy of the last one would have all earlier ones
                 // as its ancestors.
                 let inherits = rows.outcome.is_unsent() || source.retry_of.is_some();
-                link(self.batches.store(), &attempt, source.id, inherits).await?;
+                link(self.store(), &attempt, source.id, inherits).await?;
             }
         }
         Ok(())
@@ -111,10 +99,7 @@ impl BatchAttempts<'_> {
     ) -> Result<Inherited, BatchError> {
         let mut inherited = Inherited::default();
         for rows in &audience.batches {
-            let source = self
-                .batches
-                .current_record(record.account, rows.batch)
-                .await?;
+            let source = self.current_record(record.account, rows.batch).await?;
             if inherits_definition(record, rows, &source) {
                 inherited.add(&Inherited {
                     replaces: vec![rows.clone()],

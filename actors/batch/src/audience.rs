@@ -234,12 +234,12 @@ impl<'a> AudienceReader<'a> {
                     .iter()
                     .flat_map(|target| [Some(target.id), target.replaces()]);
                 let own = Vec::from_iter(own.flatten());
-                campaign = Some(Box::pin(batches.attempts().campaign(&record, &own)).await?);
+                campaign = Some(Box::pin(batches.campaign(&record, &own)).await?);
             }
             let mut declined = FxHashMap::default();
             if taker.is_some() {
                 let mut rows = batches
-                    .receipt_pages(&batches.attempts().first_attempt(record.clone()).await?)
+                    .receipt_pages(&batches.first_attempt(record.clone()).await?)
                     .await?;
                 while let Some(page) = rows.next().await? {
                     for row in page.receipts.into_iter().flat_map(|own| own.declined) {

@@ -85,7 +85,7 @@ impl Batches {
     ) -> Result<BatchUpdate, BatchError> {
         let record = self.record(account, id).await?;
         if command == BatchCommand::Cancel && record.shares_auto_retry() {
-            return self.retries().cancel_with_auto_retry(&record).await;
+            return self.cancel_with_auto_retry(&record).await;
         }
         self.command_with_limit(&record, command, None).await
     }

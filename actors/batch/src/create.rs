@@ -177,6 +177,6 @@ impl Batches {
             WriteResult::Conflict { .. } => return Err(BatchError::Outdated),
         }
         notify::upload_file(&self.0.ports, record);
-        Box::pin(self.attempts().link_by_exclusion(record)).await
+        Box::pin(self.link_by_exclusion(record)).await
     }
 }

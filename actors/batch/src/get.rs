@@ -67,7 +67,7 @@ impl Batches {
         let waiting = prospects.outlooks.waiting(&record, &totals, &zones);
         let check = record.awaits_check().then(|| shared.check.lock().clone());
         let failures = self.failures(&totals.failures).await?;
-        let relatives = self.attempts().relatives(&record).await?;
+        let relatives = self.relatives(&record).await?;
         // A retry is linked to its ancestors only when its rows are copied.
         let retried = record.retry_of.map(|retry| retry.batch);
         let copy_report = self.recent_report(shared).await?;

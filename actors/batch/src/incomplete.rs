@@ -26,9 +26,9 @@ impl Batches {
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
         let mut request = MarkCopy::new(record, audience);
-        request.inherited = Box::pin(self.attempts().inheritance(record, audience)).await?;
+        request.inherited = Box::pin(self.inheritance(record, audience)).await?;
         let view = self.mark_copy(request).await?;
-        Box::pin(self.attempts().link_to_sources(record, audience)).await?;
+        Box::pin(self.link_to_sources(record, audience)).await?;
         Ok(view)
     }
 

@@ -206,7 +206,7 @@ impl BatchKind {
     ) {
         let ports = &actors.kind().ports;
         if let Some(batches) = actors.kind().batches.upgrade() {
-            let finish = async move { Batches(batches).retries().finish_cancels().await };
+            let finish = async move { Batches(batches).finish_cancels().await };
             ports.tracker.spawn(finish);
         }
         let active = store::active(&*ports.rows, None).await;

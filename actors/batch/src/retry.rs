@@ -40,19 +40,7 @@ pub struct RetryRequest {
     pub is_automatic: bool,
 }
 
-/// Plans, creates and cancels the retries of batches.
-#[derive(Clone, Copy, Debug)]
-pub struct BatchRetries<'a> {
-    batches: &'a Batches,
-}
-
 impl Batches {
-    pub fn retries(&self) -> BatchRetries<'_> {
-        BatchRetries { batches: self }
-    }
-}
-
-impl BatchRetries<'_> {
     /// Creates the retry without rows, or returns the interrupted one.
     ///
     /// # Errors
@@ -63,16 +51,10 @@ impl BatchRetries<'_> {
             return Ok(BatchRecord::clone(interrupted));
         }
         let record = self.new_retry(plan).await?;
-        if self
-            .batches
-            .store()
-            .write(plan.rows_that_create(&record))
-            .await?
-            != WriteResult::Applied
-        {
+        if self.store().write(plan.rows_that_create(&record)).await? != WriteResult::Applied {
             return Err(BatchError::Outdated);
         }
-        notify::upload_file(&self.batches.0.ports, &record);
+        notify::upload_file(&self.0.ports, &record);
         Ok(record)
     }
 
@@ -80,10 +62,10 @@ impl BatchRetries<'_> {
     #[boxed]
     async fn new_retry(&self, plan: &RetryPlan) -> Result<BatchRecord, BatchError> {
         let (source, start_at) = (&*plan.source, plan.start_at);
-        let now = self.batches.0.ports.clock.now();
+        let now = self.0.ports.clock.now();
         let retry_of = check(plan, now)?;
         let retry = NewRetry {
-            id: self.batches.new_id(plan.id).await?,
+            id: self.new_id(plan.id).await?,
             of: retry_of,
             senders: plan.senders.clone(),
             start_at,
@@ -102,31 +84,25 @@ impl BatchRetries<'_> {
     ) -> Result<(), BatchError> {
         let (account, id) = (retry.account, retry.id);
         Box::pin(crate::attempts::link(
-            self.batches.store(),
+            self.store(),
             &plan.attempt(retry),
             plan.source.id,
             true,
         ))
         .await?;
-        let progress = store::PROGRESS
-            .row(id, ())
-            .get(self.batches.store())
-            .await?;
+        let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);
         for block in plan.rows[first..].chunks(BLOCK_ROWS) {
-            let mut records = self.batches.shown().messages(block).await?;
+            let mut records = self.shown().messages(block).await?;
             self.restore_texts(&mut records).await?;
             let rows = records
                 .iter()
                 .flatten()
                 .filter_map(|record| self.copy_of(plan, record))
                 .collect();
-            let (router, request) = (
-                &self.batches.0.ports.shard_router,
-                CopyRows { account, id, rows },
-            );
-            router.execute(id.shard(), request, self.batches).await??;
+            let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
+            router.execute(id.shard(), request, self).await??;
         }
         Ok(())
     }
@@ -138,7 +114,7 @@ impl BatchRetries<'_> {
             .flatten()
             .filter(|row| row.state.has_changed_text);
         let (ids, changed): (Vec<_>, Vec<_>) = changed.map(|row| (row.id(), row)).unzip();
-        let accepted = self.batches.0.ports.as_accepted.messages(&ids).await?;
+        let accepted = self.0.ports.as_accepted.messages(&ids).await?;
         for (row, accepted) in changed.into_iter().zip(accepted) {
             if let Some(accepted) = accepted {
                 (row.chunk, row.index) = (accepted.chunk, accepted.index);

@@ -141,17 +141,11 @@ impl Batches {
         kept: &mut KeptTotals,
     ) -> Result<(), BatchError> {
         if batch.retry_of.is_none() {
-            kept.with_retries = self
-                .attempts()
-                .retried(batch)
-                .await?
-                .merged
-                .as_deref()
-                .cloned();
+            kept.with_retries = self.retried(batch).await?.merged.as_deref().cloned();
         }
-        let campaign = self.attempts().campaign(batch, &[]).await?;
+        let campaign = self.campaign(batch, &[]).await?;
         if campaign.members.len() > 1 {
-            kept.with_attempts = Some(self.attempts().count_best_rows(&campaign).await?);
+            kept.with_attempts = Some(self.count_best_rows(&campaign).await?);
         }
         Ok(())
     }

@@ -86,7 +86,7 @@ impl Listing<'_> {
         let wanted = |row: &MessageRecord| {
             self.wanted.matches(&row.state) && instance.is_none_or(|id| row.chunk.instance == id)
         };
-        let (attempts, query) = (self.batches.attempts(), &self.query);
+        let (batches, query) = (&self.batches, &self.query);
         let page = attempts.merged_rows(retried, wanted, query.before(), query.limit);
         let (rows, next) = page.await?;
         Ok((rows, next.map(cursor_below)))

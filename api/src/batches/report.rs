@@ -45,7 +45,7 @@ pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Repl
         && let Some(retried) = find_retried(call, &batch).await?
         && retried.merged.is_some()
     {
-        campaign = Some(call.batches().attempts().read_retries(&retried).await?);
+        campaign = Some(call.batches().read_retries(&retried).await?);
         batch = retried.first;
     }
     let report = Box::pin(Report::open(call, &batch, campaign)).await?;

@@ -39,10 +39,7 @@ pub(super) async fn show_with_attempts(call: &Context, mut view: BatchView) -> A
             sent += count_sent(&batches.counts(member).await?);
         }
     }
-    batches
-        .attempts()
-        .include_attempts(&mut view, &campaign)
-        .await?;
+    batches.include_attempts(&mut view, &campaign).await?;
     let further = sent.saturating_sub(count_sent(&view.counts));
     call.warn((further > 0).then(|| problem::attempts_sent_more(further)));
     Ok(show_merged(call, &view, &campaign.members).await)
@@ -93,14 +90,14 @@ pub(super) fn show_language_results(
 
 /// Returns `NotFound` if an attempt has an instance that the caller may not use.
 pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answer<Campaign> {
-    let campaign = Box::pin(caller.batches().attempts().campaign(record, &[])).await?;
+    let campaign = Box::pin(caller.batches().campaign(record, &[])).await?;
     let is_allowed = campaign.members.iter().all(|batch| may_use(caller, batch));
     is_allowed.then_some(campaign).ok_or(ApiError::NOT_FOUND)
 }
 
 /// Returns `None` if the first batch or a retry has an instance that the caller may not use.
 pub(crate) async fn find_retried(caller: &Caller, record: &BatchRecord) -> Answer<Option<Retried>> {
-    let retried = caller.batches().attempts().retried(record).await?;
+    let retried = caller.batches().retried(record).await?;
     let is_usable = |batch| may_use(caller, batch);
     let is_allowed = is_usable(&retried.first) && retried.retries.iter().all(is_usable);
     Ok(is_allowed.then_some(retried))

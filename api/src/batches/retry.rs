@@ -66,12 +66,7 @@ pub(super) async fn preview_batch_retry(call: &Call<PreviewBatchRetry>) -> Answe
 /// none if every retry would be refused, or after a failed read: the request that shows the batch
 /// may have had its effect.
 pub(super) async fn options(api: &ApiState, view: &BatchView) -> (Vec<RetryOption>, u64) {
-    let mut options = api
-        .batches()
-        .retries()
-        .retry_options(view)
-        .await
-        .unwrap_or_default();
+    let mut options = api.batches().retry_options(view).await.unwrap_or_default();
     let unknown = options.pop_if(|option| !option.is_safe());
     let shown = options.into_iter().map(|option| RetryOption {
         reason: option.ending.map(|ending| ending.to_string()),
@@ -96,7 +91,7 @@ pub(super) fn warning_of_rule(
 /// Names the other retries that a cancel has stopped, and for a finished batch those that go on. A
 /// failed read gives no warning: it must not fail the request.
 pub(super) async fn after_cancel(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
-    let Ok(all) = api.batches().retries().auto_retries(record).await else {
+    let Ok(all) = api.batches().auto_retries(record).await else {
         return Vec::new();
     };
     let stopped = all.stopped().filter(|retry| retry.id != record.id);
@@ -127,7 +122,7 @@ async fn plan(
     };
     report.into_warnings()?;
     let batch = (caller.account, find_record(caller, source).await?.id);
-    let plan = caller.batches().retries().plan_retry(batch, wanted).await?;
+    let plan = caller.batches().plan_retry(batch, wanted).await?;
     match &plan.interrupted {
         Some(retry) if !may_use(caller, retry) => Err(ApiError::NOT_FOUND),
         _ => Ok(plan),

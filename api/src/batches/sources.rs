@@ -165,7 +165,7 @@ impl SourceLookup<'_> {
         }
         // Somebody who names a later attempt means only that one, and `again` asks for the people
         // of other attempts.
-        let relatives = self.caller.batches().attempts().relatives(&record).await?;
+        let relatives = self.caller.batches().relatives(&record).await?;
         let means_campaign = rows.outcome.is_reaction()
             && relatives.ancestors.is_empty()
             && rows.again != Some(true);
@@ -212,7 +212,7 @@ impl SourceLookup<'_> {
                 problem::source_running(id)
             });
         }
-        for attempt in batches.attempts().relatives(record).await?.attempts {
+        for attempt in batches.relatives(record).await?.attempts {
             let attempt = attempt.batch;
             if rows.with_attempts {
                 let other = batches.record(record.account, attempt).await?;

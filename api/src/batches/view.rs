@@ -115,7 +115,7 @@ fn show_planned_retry(record: &BatchRecord) -> Option<Box<PlannedRetry>> {
 async fn show_with_next_retry(api: &ApiState, view: &BatchView) -> BatchSummary {
     let has_retries = view.record.retry_of.is_none() && !view.retries.is_empty();
     let mut summary = show_batch_summary(&view.record);
-    if has_retries && let Ok(all) = api.batches().retries().auto_retries(&view.record).await {
+    if has_retries && let Ok(all) = api.batches().auto_retries(&view.record).await {
         summary.planned_retry = all.holder().and_then(show_planned_retry);
         summary.running_retry_id = all.open().map(|retry| retry.id.get()).max();
     }

@@ -12,7 +12,6 @@ use zajil_model::reports::results::MessageResults;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
-use super::BatchAttempts;
 use super::RELATIVES;
 use crate::list_order::row_of;
 use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Duplicates, store};
@@ -61,7 +60,7 @@ struct Holder {
     message: MessageId,
 }
 
-impl BatchAttempts<'_> {
+impl Batches {
     /// Reads the campaign of a batch with the rows of its other members. `ignored` has a member that
     /// is being filled, and the draft that it replaces. Their rows must not keep it from taking them.
     #[boxed]
@@ -78,12 +77,12 @@ impl BatchAttempts<'_> {
     /// Returns a campaign whose rows are not read yet.
     pub(crate) async fn members(&self, record: &BatchRecord) -> Result<Campaign, StoreError> {
         let row = RELATIVES.row(record.id, ());
-        let (relatives, version) = row.get_with_version(self.batches.store()).await?;
+        let (relatives, version) = row.get_with_version(self.store()).await?;
         let relatives = relatives.unwrap_or_default();
         let mut ids = relatives.ancestors.clone();
         for ancestor in &relatives.ancestors {
             ids.extend(
-                super::stored_relatives(self.batches.store(), *ancestor)
+                super::stored_relatives(self.store(), *ancestor)
                     .await?
                     .attempt_ids(),
             );
@@ -98,7 +97,7 @@ impl BatchAttempts<'_> {
                 return Ok(Some(record.clone()));
             }
             let row = store::BATCHES.row(record.account, id);
-            row.get_if_intact(self.batches.store()).await
+            row.get_if_intact(self.store()).await
         });
         let mut members = Vec::from_iter(read_all(reads).await?.into_iter().flatten());
         // An interrupted change of a draft leaves a replacement that cannot start. It sends none of
@@ -114,7 +113,7 @@ impl BatchAttempts<'_> {
             members,
             relatives,
             version,
-            ..Campaign::alone(record.clone(), &self.batches.0.ports.queries)
+            ..Campaign::alone(record.clone(), &self.0.ports.queries)
         })
     }
 
@@ -126,7 +125,7 @@ impl BatchAttempts<'_> {
         // An attempt is often far smaller than its first batch, so only its own people are kept.
         let mut people = None;
         if !campaign.relatives.ancestors.is_empty() {
-            let mut pages = self.batches.row_pages(campaign.batch(), None);
+            let mut pages = self.row_pages(campaign.batch(), None);
             let people = people.insert(FxHashSet::default());
             while let Some(rows) = pages.next().await? {
                 people.extend(rows.iter().map(person));
@@ -137,7 +136,7 @@ impl BatchAttempts<'_> {
             if member == campaign.own || ignored.contains(&record.id) {
                 continue;
             }
-            let mut pages = self.batches.row_pages(record, None);
+            let mut pages = self.row_pages(record, None);
             while let Some(mut rows) = pages.next().await? {
                 rows.retain(|row| people.as_ref().is_none_or(|own| own.contains(&person(row))));
                 campaign.add(member, &rows);

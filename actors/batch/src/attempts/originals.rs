@@ -60,8 +60,11 @@ impl<'a> OriginalSearch<'a> {
             if let Some(record) = self.records.get(&id)
                 && let Entry::Vacant(entry) = self.reminders.entry(id)
             {
-                let attempts = self.batches.attempts();
-                entry.insert(attempts.other_reminders(record, &record.audience).await?);
+                entry.insert(
+                    self.batches
+                        .other_reminders(record, &record.audience)
+                        .await?,
+                );
             }
         }
         let mut searches = Vec::new();
@@ -81,7 +84,7 @@ impl<'a> OriginalSearch<'a> {
         {
             if record.retry_of.is_none() {
                 self.campaigns
-                    .insert(id, self.batches.attempts().members(&record).await?);
+                    .insert(id, self.batches.members(&record).await?);
             }
             self.records.insert(id, record);
         }

@@ -13,7 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
-use super::{BatchAttempts, change_relatives, is_attempt, says_the_same, stored_relatives};
+use super::{Batches, change_relatives, is_attempt, says_the_same, stored_relatives};
 use crate::store::BATCHES;
 use crate::{BatchError, BatchRecord};
 
@@ -25,11 +25,11 @@ pub(crate) struct OtherReminders {
     pub(crate) batches: Vec<BatchRecord>,
 }
 
-impl BatchAttempts<'_> {
+impl Batches {
     /// Returns the reminders of a batch, and its attempts that are no retries, oldest first.
     #[boxed]
     pub async fn follow_ups(&self, record: &BatchRecord) -> Result<Vec<BatchRecord>, StoreError> {
-        let relatives = stored_relatives(self.batches.store(), record.id).await?;
+        let relatives = stored_relatives(self.store(), record.id).await?;
         let ids = relatives
             .attempt_ids()
             .chain(relatives.reminders.iter().copied());
@@ -44,7 +44,7 @@ impl BatchAttempts<'_> {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<Option<OtherReminders>, StoreError> {
-        let (store, mut listed) = (self.batches.store(), None);
+        let (store, mut listed) = (self.store(), None);
         for rows in &audience.batches {
             if !rows.again && is_reminder(store, record, rows).await? {
                 let relatives = stored_relatives(store, rows.batch).await?;
@@ -59,7 +59,7 @@ impl BatchAttempts<'_> {
             return Ok(None);
         };
         listed.retain(|id| *id != record.id && Some(*id) != record.replaces());
-        let sent_until = record.sends_from(self.batches.0.ports.clock.now()) - REMINDER_GAP;
+        let sent_until = record.sends_from(self.0.ports.clock.now()) - REMINDER_GAP;
         let is_same = |other: &BatchRecord| says_the_same(&other.text, &record.text);
         let mut batches = Vec::new();
         for other in &self.read(record, listed).await? {
@@ -93,7 +93,7 @@ impl BatchAttempts<'_> {
         let read = |id| async move {
             BATCHES
                 .row(of.account, id)
-                .get_if_intact(self.batches.store())
+                .get_if_intact(self.store())
                 .await
         };
         let all = read_all(ids.into_iter().map(read))

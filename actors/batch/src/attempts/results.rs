@@ -6,11 +6,11 @@ use zajil_model::reports::failure_counts::FailureCount;
 use zajil_storage::{StatusCounts, StoreError, Totals};
 use zajil_tasks::boxed;
 
-use super::BatchAttempts;
 use super::Campaign;
 use crate::BatchView;
+use crate::Batches;
 
-impl BatchAttempts<'_> {
+impl Batches {
     /// Replaces the figures in the view of a batch with those of all its attempts.
     #[boxed]
     pub async fn include_attempts(
@@ -22,7 +22,7 @@ impl BatchAttempts<'_> {
             return Ok(());
         }
         let totals = self.count_best_rows(campaign).await?;
-        let kept = self.batches.kept_totals(campaign.batch(), &totals).await?;
+        let kept = self.kept_totals(campaign.batch(), &totals).await?;
         let totals = kept.map_or(totals, |kept| kept.with_attempts.unwrap_or(kept.own));
         self.replace_figures(view, &totals).await
     }
@@ -39,7 +39,7 @@ impl BatchAttempts<'_> {
         view.by_instance.clone_from(&totals.by_instance);
         view.skipped.clone_from(&totals.skipped);
         view.languages.clone_from(&totals.languages);
-        view.failures = self.batches.failures(&totals.failures).await?;
+        view.failures = self.failures(&totals.failures).await?;
         Ok(())
     }
 
@@ -47,7 +47,7 @@ impl BatchAttempts<'_> {
     /// belong together.
     pub(crate) async fn count_best_rows(&self, campaign: &Campaign) -> Result<Totals, StoreError> {
         let (mut totals, mut by_instance) = (Totals::default(), BTreeMap::new());
-        let mut pages = self.batches.row_pages(campaign.batch(), None);
+        let mut pages = self.row_pages(campaign.batch(), None);
         while let Some(rows) = pages.next().await? {
             let best_rows = campaign.best_of(&rows).await?;
             for (row, best) in rows.iter().zip(best_rows) {

@@ -14,8 +14,8 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord, Totals};
 use zajil_tasks::boxed;
 
-use super::BatchAttempts;
 use super::Campaign;
+use crate::Batches;
 use crate::{BLOCK_ROWS, BatchError, BatchRecord, rate};
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than
@@ -74,7 +74,7 @@ impl Retried {
     }
 }
 
-impl BatchAttempts<'_> {
+impl Batches {
     /// Finds the campaign to which a batch belongs, whether it is the first batch or a retry.
     #[boxed]
     pub async fn retried(&self, record: &BatchRecord) -> Result<Retried, BatchError> {
@@ -105,7 +105,7 @@ impl BatchAttempts<'_> {
     #[boxed]
     pub async fn first_attempt(&self, mut batch: BatchRecord) -> Result<BatchRecord, BatchError> {
         while let Some(source) = batch.retry_of {
-            match self.batches.record(batch.account, source.batch).await {
+            match self.record(batch.account, source.batch).await {
                 Err(BatchError::NotFound) => break,
                 found => batch = found?,
             }
@@ -130,7 +130,7 @@ impl BatchAttempts<'_> {
         };
         loop {
             let request = ListRequest::new(filter.clone(), before, BLOCK_ROWS);
-            let page = self.batches.shown().list(request).await?;
+            let page = self.shown().list(request).await?;
             let best = campaign.best_of(&page.messages).await?;
             for (row, best) in page.messages.iter().zip(best) {
                 if wanted(&best) {
@@ -165,11 +165,11 @@ impl BatchAttempts<'_> {
     }
 
     async fn merged_totals(&self, retried: &Retried) -> Result<Option<Arc<Totals>>, BatchError> {
-        let (ports, mut parts) = (&self.batches.0.ports, Vec::new());
+        let (ports, mut parts) = (&self.0.ports, Vec::new());
         for batch in retried.started() {
             parts.push(ports.queries.totals(TotalsFilter::of_batch(batch)).await?);
         }
-        if let Some(kept) = self.batches.kept_totals(&retried.first, &parts[0]).await? {
+        if let Some(kept) = self.kept_totals(&retried.first, &parts[0]).await? {
             return Ok(kept.with_retries.map(Arc::new));
         }
         let rows = parts[0].sum();
@@ -179,7 +179,7 @@ impl BatchAttempts<'_> {
         if let [only] = &parts[..] {
             return Ok(Some(Arc::new(only.clone())));
         }
-        let TotalsCache(cache) = &self.batches.0.retried_totals;
+        let TotalsCache(cache) = &self.0.retried_totals;
         let pause = PAUSE_PER_ROW.mul_f64(rows as f64);
         let is_settled =
             |parts: &[Totals]| parts.iter().all(|part| rate::unsettled(&part.all) == 0);

@@ -38,18 +38,15 @@ impl Batches {
                 is_automatic: order.is_automatic_retry(),
                 ..RetryRequest::default()
             };
-            let plan = self
-                .retries()
-                .plan_retry((record.account, source), request)
-                .await?;
+            let plan = self.plan_retry((record.account, source), request).await?;
             // A database may show an automatic retry before the list that says which rows it takes.
             if plan.interrupted.is_none() && order.is_automatic_retry() {
                 return Err(BatchError::Outdated);
             }
-            self.retries().copy_retry(&plan, record).await?;
+            self.copy_retry(&plan, record).await?;
             return Ok(UploadReport::default());
         }
-        Box::pin(self.attempts().link_by_exclusion(record)).await?;
+        Box::pin(self.link_by_exclusion(record)).await?;
         let upload = self.begin_upload_by(Uploader::Copy, record.account, record.id);
         let mut target = Box::new(Box::pin(upload).await?);
         let (before, audience) = (target.progress().progress, order.source.audience());

@@ -85,8 +85,7 @@ impl Batches {
         mut along: Vec<RowWrite>,
     ) -> Result<(), BatchError> {
         let audience = planned.order.source.audience();
-        planned.record.inherited =
-            Box::pin(self.attempts().inheritance(&planned.record, &audience)).await?;
+        planned.record.inherited = Box::pin(self.inheritance(&planned.record, &audience)).await?;
         let record = planned.into_record();
         along.push(PROVENANCE.row(record.id, ()).put(provenance));
         self.store_new(&record, along).await
@@ -111,7 +110,7 @@ impl Batches {
     /// Creates the retry of a plan, and returns it when it has its rows.
     #[boxed]
     pub async fn retry(&self, plan: &RetryPlan) -> Result<BatchView, BatchError> {
-        let retry = self.retries().begin_retry(plan).await?;
+        let retry = self.begin_retry(plan).await?;
         self.order_and_wait(&retry, Order::retry()).await?;
         self.get(retry.account, retry.id).await
     }

@@ -46,7 +46,7 @@ impl Batches {
         if let Some(kept) = kept {
             reader.begin_with(self.kept_rows(record, kept).await?);
         }
-        let others = self.attempts().other_reminders(record, audience).await?;
+        let others = self.other_reminders(record, audience).await?;
         Ok(AudienceRows {
             same_reminder: others.and_then(|others| Some(others.batches.last()?.id)),
             reader,

@@ -16,7 +16,6 @@ use zajil_model::time::Timestamp;
 use zajil_storage::RowWrite;
 use zajil_tasks::{AbortOnDrop, boxed};
 
-use super::BatchRetries;
 use super::{RetryRequest, not_after};
 use crate::actor::BatchActor;
 use crate::{BatchError, BatchRecord, Batches};
@@ -51,7 +50,7 @@ impl BatchActor {
         {
             let batches = Batches(batches);
             *running = Some(AbortOnDrop::new(self.ports.tracker.spawn(async move {
-                if let Err(error) = batches.retries().attempt_auto_retry(&record, planned_at).await {
+                if let Err(error) = batches.attempt_auto_retry(&record, planned_at).await {
                     tracing::warn!(batch = %record.id, %error, "cannot make the planned retry of a campaign; retrying");
                     tokio::time::sleep(AFTER_FAILURE).await;
                 }
@@ -60,7 +59,7 @@ impl BatchActor {
     }
 }
 
-impl BatchRetries<'_> {
+impl Batches {
     #[boxed]
     async fn attempt_auto_retry(
         &self,
@@ -71,18 +70,17 @@ impl BatchRetries<'_> {
             .choose_step(record)
             .await
             .unwrap_or_else(|error| Choice {
-                next: Some(after_error(record, error, self.batches.0.ports.clock.now())),
+                next: Some(after_error(record, error, self.0.ports.clock.now())),
                 created: None,
             });
         let (next, (created, rows)) = (choice.next, choice.created.unzip());
         let event = Event::AutoRetry(Box::new(RetryStep { planned_at, next }));
         let rows = rows.unwrap_or_default();
-        self.batches
-            .submit_with((record.account, record.id), 0, event, rows)
+        self.submit_with((record.account, record.id), 0, event, rows)
             .await?;
         if let Some(id) = created {
             // This starts the actor of the retry. Otherwise, the next search for work does.
-            self.batches.view_after_order(record.account, id).await.ok();
+            self.view_after_order(record.account, id).await.ok();
         }
         Ok(())
     }
@@ -106,7 +104,7 @@ impl BatchRetries<'_> {
         if plan.rows.is_empty() {
             return Ok(Choice::default());
         }
-        let (now, end_at) = (self.batches.0.ports.clock.now(), record.rules.end_at);
+        let (now, end_at) = (self.0.ports.clock.now(), record.rules.end_at);
         let rest_due_at = plan.waiting.map(|(_, until)| until);
         let waits = DeclinedWaits {
             finished_at: record.life().ended_at.unwrap_or(now),
@@ -125,8 +123,8 @@ impl BatchRetries<'_> {
     }
 
     async fn has_declined_rows(&self, record: &BatchRecord) -> Result<bool, BatchError> {
-        let failures = self.batches.totals(record).await?.failures;
-        let channels = self.batches.0.ports.directory.channels();
+        let failures = self.totals(record).await?.failures;
+        let channels = self.0.ports.directory.channels();
         let resend = |failure| channels.advice(record.transport(), failure).resend;
         let mut kinds = failures.iter();
         Ok(kinds.any(|kind| matches!(resend(kind.failure), Resend::After(_))))

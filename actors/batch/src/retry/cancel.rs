@@ -11,7 +11,7 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::Table;
 use zajil_tasks::boxed;
 
-use super::BatchRetries;
+use crate::Batches;
 use crate::{BatchError, BatchRecord, BatchUpdate};
 
 /// How often a cancel reads the attempts. An attempt may finish or create its retry meanwhile, and
@@ -61,19 +61,16 @@ impl AutoRetries {
     }
 }
 
-impl BatchRetries<'_> {
+impl Batches {
     #[boxed]
     pub async fn auto_retries(&self, record: &BatchRecord) -> Result<AutoRetries, BatchError> {
-        let (attempts, mut ids) = (
-            self.batches.attempts().with_retries(record).await?,
-            Vec::new(),
-        );
+        let (attempts, mut ids) = (self.with_retries(record).await?, Vec::new());
         // Until a new retry copies its rows, only its own source lists it.
         for source in attempts
             .iter()
             .filter(|source| source.life().state.is_ended())
         {
-            for retry in self.batches.attempts().relatives(source).await?.attempts {
+            for retry in self.relatives(source).await?.attempts {
                 ids.extend(
                     retry
                         .selection
@@ -82,7 +79,7 @@ impl BatchRetries<'_> {
                 );
             }
         }
-        let automatic = self.batches.records(record.account, ids).await?;
+        let automatic = self.records(record.account, ids).await?;
         Ok(AutoRetries {
             attempts,
             automatic,
@@ -95,7 +92,7 @@ impl BatchRetries<'_> {
         &self,
         record: &BatchRecord,
     ) -> Result<BatchUpdate, BatchError> {
-        let (row, store) = (CANCELS.row((), record.id), self.batches.store());
+        let (row, store) = (CANCELS.row((), record.id), self.store());
         // The cancel must be tried even if it cannot be stored.
         row.set(store, &record.account).await.ok();
         let own = self.cancel_one(record).await;
@@ -104,7 +101,7 @@ impl BatchRetries<'_> {
         store.write(vec![row.delete()]).await.ok();
         let mut update = match own {
             Err(BatchError::WrongState(_)) if others.is_some() => BatchUpdate {
-                view: self.batches.get(record.account, record.id).await?,
+                view: self.get(record.account, record.id).await?,
                 barrier: Barrier::confirmed(),
             },
             own => own?,
@@ -119,10 +116,10 @@ impl BatchRetries<'_> {
     /// Repeats the interrupted cancels of the batches that this node owns.
     #[boxed]
     pub(crate) async fn finish_cancels(&self) {
-        let cancels = CANCELS.scan(()).entries(self.batches.store()).await;
+        let cancels = CANCELS.scan(()).entries(self.store()).await;
         for (id, account) in cancels.unwrap_or_default() {
-            if self.batches.0.ports.owned_epoch(id.shard()).is_ok()
-                && let Ok(record) = self.batches.record(account, id).await
+            if self.0.ports.owned_epoch(id.shard()).is_ok()
+                && let Ok(record) = self.record(account, id).await
                 && let Err(error) = self.cancel_with_auto_retry(&record).await
                 && !matches!(error, BatchError::WrongState(_))
             {
@@ -140,7 +137,7 @@ impl BatchRetries<'_> {
     ) -> Result<Option<Vec<String>>, BatchError> {
         let mut refusal = BatchError::Outdated;
         for _ in 0..MAX_ROUNDS {
-            let current = self.batches.record(record.account, record.id).await?;
+            let current = self.record(record.account, record.id).await?;
             let all = self.auto_retries(&current).await?;
             let mut results = Vec::new();
             for retry in all.open() {
@@ -181,9 +178,7 @@ impl BatchRetries<'_> {
     }
 
     async fn cancel_one(&self, record: &BatchRecord) -> Result<BatchUpdate, BatchError> {
-        let cancel = self
-            .batches
-            .command_with_limit(record, BatchCommand::Cancel, None);
+        let cancel = self.command_with_limit(record, BatchCommand::Cancel, None);
         cancel.await
     }
 
@@ -195,7 +190,7 @@ impl BatchRetries<'_> {
         } else {
             let mut settings = attempt.settings();
             settings.rules.retry_declined = false;
-            self.batches.change(attempt, settings).await?;
+            self.change(attempt, settings).await?;
         }
         Ok(())
     }

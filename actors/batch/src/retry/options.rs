@@ -6,9 +6,9 @@ use zajil_model::message::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
-use super::BatchRetries;
 use super::plan::check_source;
 use super::{RetryPlan, RetryRequest, check, check_count};
+use crate::Batches;
 use crate::{BatchError, BatchView, Campaign, store};
 
 /// Size of a campaign, with all its attempts, up to which its rows are read. Every view of an ended
@@ -31,7 +31,7 @@ impl RetryOption {
     }
 }
 
-impl BatchRetries<'_> {
+impl Batches {
     /// Returns the retries that would take at least one row. If all instances are deleted, assumes
     /// that the request names others.
     ///
@@ -39,7 +39,7 @@ impl BatchRetries<'_> {
     /// `NotPossible` if every retry would be refused.
     #[boxed]
     pub async fn retry_options(&self, view: &BatchView) -> Result<Vec<RetryOption>, BatchError> {
-        let (record, now) = (&view.record, self.batches.0.ports.clock.now());
+        let (record, now) = (&view.record, self.0.ports.clock.now());
         let unsent = [
             Status::Failed,
             Status::Expired,
@@ -53,7 +53,7 @@ impl BatchRetries<'_> {
             return Ok(Vec::new());
         }
         check_source(record, now)?;
-        let mut campaign = self.batches.attempts().members(record).await?;
+        let mut campaign = self.members(record).await?;
         let mut first = Box::pin(self.begin_plan(&campaign, RetryRequest::default(), now)).await?;
         if first.senders.is_empty() {
             first.senders.clone_from(&record.senders);
@@ -105,7 +105,6 @@ impl BatchRetries<'_> {
         let mut endings = vec![None];
         for failure in view.failures.iter().map(|rows| rows.failure) {
             let advice = self
-                .batches
                 .0
                 .ports
                 .directory
@@ -128,10 +127,7 @@ impl BatchRetries<'_> {
         // The rows of a follow-up that never started have gone back, so any attempt may have them.
         let has_given_back = campaign.given_back.contains(&campaign.batch().id);
         for member in &campaign.members {
-            let progress = store::PROGRESS
-                .row(member.id, ())
-                .get(self.batches.store())
-                .await?;
+            let progress = store::PROGRESS.row(member.id, ()).get(self.store()).await?;
             let rows = progress.unwrap_or_default().accepted;
             let may_hold = campaign.relatives.attempt_ids().any(|id| id == member.id)
                 || (has_given_back && campaign.other_attempts().any(|other| other.id == member.id));

@@ -12,7 +12,6 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, RowWrite};
 use zajil_tasks::boxed;
 
-use super::BatchRetries;
 use super::{RetryRequest, not_after};
 use crate::Sender;
 use crate::attempts::RELATIVES;
@@ -62,7 +61,7 @@ struct ChosenRows {
     once_unknown: u64,
 }
 
-impl BatchRetries<'_> {
+impl Batches {
     /// Chooses the rows of a retry, and stores nothing.
     ///
     /// # Errors
@@ -73,10 +72,10 @@ impl BatchRetries<'_> {
         (account, id): (AccountId, BatchId),
         request: RetryRequest,
     ) -> Result<RetryPlan, BatchError> {
-        let now = self.batches.0.ports.clock.now();
-        let source = self.batches.record(account, id).await?;
+        let now = self.0.ports.clock.now();
+        let source = self.record(account, id).await?;
         check_source(&source, now)?;
-        let mut campaign = Box::pin(self.batches.attempts().members(&source)).await?;
+        let mut campaign = Box::pin(self.members(&source)).await?;
         let mut plan = Box::pin(self.begin_plan(&campaign, request, now)).await?;
         Box::pin(self.read_other_attempts(&mut plan, &mut campaign)).await?;
         Box::pin(self.choose_rows(&mut plan, &campaign, now)).await?;
@@ -91,13 +90,10 @@ impl BatchRetries<'_> {
         now: Timestamp,
     ) -> Result<RetryPlan, BatchError> {
         let source = Box::new(campaign.batch().clone());
-        let mut senders = self
-            .batches
-            .senders_of(source.account, &request.instances)
-            .await?;
+        let mut senders = self.senders_of(source.account, &request.instances).await?;
         if senders.is_empty() {
             senders.clone_from(&source.senders);
-            let deleted = self.batches.deleted_senders(&source).await?;
+            let deleted = self.deleted_senders(&source).await?;
             senders.retain(|sender| !deleted.contains(sender));
         }
         let mut plan = RetryPlan {
@@ -144,9 +140,7 @@ impl BatchRetries<'_> {
         // have. Version 0.3 numbered the rows of a block in another way, so its rows still count.
         let interrupted = plan.interrupted.as_ref();
         let continued = interrupted.filter(|retry| retry.copying().is_some());
-        self.batches
-            .attempts()
-            .read_rows(campaign, continued.map(|retry| retry.id).as_slice())
+        self.read_rows(campaign, continued.map(|retry| retry.id).as_slice())
             .await?;
         let attempts = &mut plan.relatives.attempts;
         attempts.retain(|attempt| !campaign.given_back.contains(&attempt.batch));
@@ -155,7 +149,7 @@ impl BatchRetries<'_> {
 
     /// Returns when a row may be sent again, if the retry asks for it.
     pub(super) fn due_at(&self, plan: &RetryPlan, state: &MessageState) -> Option<Timestamp> {
-        let channels = self.batches.0.ports.directory.channels();
+        let channels = self.0.ports.directory.channels();
         let resend = |failure| channels.advice(plan.source.transport(), failure).resend;
         plan.selection.due_at(state, resend)
     }
@@ -167,7 +161,7 @@ impl BatchRetries<'_> {
         campaign: &Campaign,
         now: Timestamp,
     ) -> Result<(), BatchError> {
-        let (ports, purpose) = (&self.batches.0.ports, plan.source.text.purpose());
+        let (ports, purpose) = (&self.0.ports, plan.source.text.purpose());
         let opt_outs = ports.opt_outs.suppressions(plan.source.account).await?;
         let resumed = plan.interrupted.as_ref().and_then(|retry| retry.retry_of);
         let start = resumed
@@ -208,9 +202,9 @@ impl BatchRetries<'_> {
                 }
             }
         };
-        let declined = Box::pin(self.batches.declined_people(&plan.source)).await?;
+        let declined = Box::pin(self.declined_people(&plan.source)).await?;
         for status in Vec::from_iter(plan.selection.statuses()) {
-            let mut pages = self.batches.row_pages(&plan.source, Some(status));
+            let mut pages = self.row_pages(&plan.source, Some(status));
             while let Some(rows) = pages.next().await? {
                 let rows = self
                     .without_declined(plan.source.account, rows, &declined)
@@ -244,7 +238,7 @@ impl BatchRetries<'_> {
     ) -> Result<Vec<MessageRecord>, BatchError> {
         if !declined.is_empty() {
             let addresses = Vec::from_iter(rows.iter().map(|row| row.message().recipient.clone()));
-            let mut people = self.batches.people(account, &addresses).await?.into_iter();
+            let mut people = self.people(account, &addresses).await?.into_iter();
             rows.retain(|_| {
                 people
                     .next()
@@ -259,8 +253,8 @@ impl BatchRetries<'_> {
         let Some(chosen) = &plan.source.text.channel_template else {
             return Ok(());
         };
-        let (directory, name) = (&self.batches.0.ports.directory, &chosen.template.name);
-        let used = self.batches.used_languages(&plan.source).await?;
+        let (directory, name) = (&self.0.ports.directory, &chosen.template.name);
+        let used = self.used_languages(&plan.source).await?;
         for sender in &plan.senders {
             let stored = directory
                 .channel_templates(sender.instance, Some(name))

@@ -169,7 +169,7 @@ impl RowJudge<'_> {
             .current_record(self.record.account, rows.batch)
             .await?;
         if rows.with_attempts {
-            return Ok(self.batches.attempts().members(&source).await?);
+            return Ok(self.batches.members(&source).await?);
         }
         Ok(Campaign::alone(source, &self.batches.0.ports.queries))
     }

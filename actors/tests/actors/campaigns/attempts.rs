@@ -215,7 +215,7 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
     }
     let (batches, account) = (world.engine.batches(), world.account);
     let plan = world.plan(id, &[], None).await.unwrap();
-    let retry = batches.retries().begin_retry(&plan).await.unwrap();
+    let retry = batches.begin_retry(&plan).await.unwrap();
     let originals = batches.messages(account, id, None, None, 9).await.unwrap();
     // As in 0.4, the copies are the same messages, and name no original.
     let copies = originals.messages.iter().rev();

@@ -44,7 +44,7 @@ impl World {
 
     async fn retry_obstacle(&self, id: BatchId) -> Option<String> {
         let (batches, record) = (self.engine.batches(), self.batch(id).await.record);
-        let all = batches.retries().auto_retries(&record).await.unwrap();
+        let all = batches.auto_retries(&record).await.unwrap();
         let obstacle = all.holder()?.auto_retry()?.obstacle()?;
         Some(obstacle.code().to_owned())
     }
@@ -92,13 +92,7 @@ async fn declined_rows_leave_once_after_a_day_except_after_stop() {
         (first.retries.len(), &first.record.auto_retry()),
         (1, &None)
     );
-    let campaign = world
-        .engine
-        .batches()
-        .attempts()
-        .retried(&first.record)
-        .await
-        .unwrap();
+    let campaign = world.engine.batches().retried(&first.record).await.unwrap();
     assert_eq!(campaign.retries[0].life().state, BatchState::Finished);
     assert_eq!(campaign.merged.unwrap().all[Status::Failed as usize], 2);
 }
@@ -116,13 +110,7 @@ async fn newer_marketing_ends_the_retries_of_an_older_offer() {
 
     assert_eq!(world.people_after(5), [1]);
     let first = world.batch(id).await.record;
-    let campaign = world
-        .engine
-        .batches()
-        .attempts()
-        .retried(&first)
-        .await
-        .unwrap();
+    let campaign = world.engine.batches().retried(&first).await.unwrap();
     let failures = &campaign.merged.as_ref().unwrap().failures;
     let reasons = failures
         .iter()
@@ -207,7 +195,7 @@ async fn first_batch_shows_and_cancels_the_second_retry() {
     fast_forward(DAY + 60).await;
     world.decline(4).await;
     let (batches, first) = (world.engine.batches(), world.batch(id).await);
-    let all = batches.retries().auto_retries(&first.record).await.unwrap();
+    let all = batches.auto_retries(&first.record).await.unwrap();
     let holder = all.holder().unwrap();
     assert_eq!(first.retries, [holder.id]);
     assert!(holder.retry_planned_at().is_some());
@@ -363,13 +351,7 @@ async fn campaign_says_why_its_automatic_retry_could_not_start() {
     world.command(id, BatchCommand::Cancel).await;
     // This retry is a day early, so its start is refused after the copy.
     let plan = world.plan(id, &[], None).await.unwrap();
-    let manual = world
-        .engine
-        .batches()
-        .retries()
-        .begin_retry(&plan)
-        .await
-        .unwrap();
+    let manual = world.engine.batches().begin_retry(&plan).await.unwrap();
     let automatic = NewRetry {
         id: manual.id,
         of: manual.retry_of.unwrap(),

@@ -315,22 +315,12 @@ async fn totals_outlive_the_messages_also_with_a_retry() {
         let mut view = world.batch(id).await;
         let own = batches.totals(&view.record).await.unwrap();
         assert_eq!((view.counts, own.sum()), (own.all, 3));
-        let campaign = batches
-            .attempts()
-            .campaign(&view.record, &[])
-            .await
-            .unwrap();
+        let campaign = batches.campaign(&view.record, &[]).await.unwrap();
         batches
-            .attempts()
             .include_attempts(&mut view, &campaign)
             .await
             .unwrap();
-        let merged = batches
-            .attempts()
-            .retried(&view.record)
-            .await
-            .unwrap()
-            .merged;
+        let merged = batches.retried(&view.record).await.unwrap().merged;
         (own, view.counts, merged.unwrap())
     };
     let before = figures().await;

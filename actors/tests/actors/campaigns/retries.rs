@@ -42,7 +42,6 @@ impl World {
         };
         self.engine
             .batches()
-            .retries()
             .plan_retry((self.account, id), request)
             .await
     }
@@ -267,11 +266,8 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
     world.fail(1, Reason::Dropped, 35).await;
     let batches = world.engine.batches();
     let plan = world.plan(id, &[], Some(world.clock.now())).await.unwrap();
-    let retry = batches.retries().begin_retry(&plan).await.unwrap().id;
-    assert_eq!(
-        batches.retries().begin_retry(&plan).await,
-        Err(BatchError::Outdated)
-    );
+    let retry = batches.begin_retry(&plan).await.unwrap().id;
+    assert_eq!(batches.begin_retry(&plan).await, Err(BatchError::Outdated));
 
     for command in [BatchCommand::Start, BatchCommand::Seal] {
         let refused = batches

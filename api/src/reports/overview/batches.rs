@@ -56,10 +56,7 @@ pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDet
     let batch = match &retried.merged {
         Some(totals) => {
             let mut view = batches.get(call.account, retried.first.id).await?;
-            batches
-                .attempts()
-                .replace_figures(&mut view, totals)
-                .await?;
+            batches.replace_figures(&mut view, totals).await?;
             let members = [std::slice::from_ref(&retried.first), &retried.retries].concat();
             Box::pin(show_merged(call, &view, &members)).await
         }
@@ -87,7 +84,7 @@ pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDet
 }
 
 async fn follow_ups(caller: &Caller, record: &BatchRecord) -> Answer<Vec<CountedBatch>> {
-    let mut records = caller.batches().attempts().follow_ups(record).await?;
+    let mut records = caller.batches().follow_ups(record).await?;
     records.retain(|record| may_use(caller, record));
     let latest = records.len().saturating_sub(SHOWN_RELATIVES);
     campaigns(caller, &records[latest..], false).await

@@ -108,16 +108,12 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
         endings: vec![Ending::Cancelled],
         ..RetryRequest::default()
     };
-    let mut plan = batches
-        .retries()
-        .plan_retry((account, id), request)
-        .await
-        .unwrap();
-    let retry = batches.retries().begin_retry(&plan).await.unwrap();
+    let mut plan = batches.plan_retry((account, id), request).await.unwrap();
+    let retry = batches.begin_retry(&plan).await.unwrap();
     let owner = cluster.engine(cluster.owner_of(retry.id.shard()));
     // The block reaches its part, and is not counted.
     faults.pause_appends();
-    let retries = owner.batches().retries();
+    let retries = owner.batches();
     let copying = retries.copy_retry(&plan, &retry);
     tokio::time::timeout(Duration::from_millis(500), copying)
         .await
@@ -128,12 +124,7 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
 
     plan.rows.remove(0);
     let other = cluster.engine(3 - cluster.owner_of(retry.id.shard()));
-    other
-        .batches()
-        .retries()
-        .copy_retry(&plan, &retry)
-        .await
-        .unwrap();
+    other.batches().copy_retry(&plan, &retry).await.unwrap();
     let view = finish_retry(owner.batches(), &retry).await;
 
     assert_eq!(

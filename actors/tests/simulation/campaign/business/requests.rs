@@ -43,12 +43,9 @@ pub(super) async fn begin_retry(
     source: BatchId,
 ) -> Result<BatchId, BatchError> {
     let (batches, request) = (engine.batches(), RetryRequest::default());
-    let plan = batches
-        .retries()
-        .plan_retry((account, source), request)
-        .await?;
+    let plan = batches.plan_retry((account, source), request).await?;
     aim_next_id(&engine, &[]).await?;
-    Ok(batches.retries().begin_retry(&plan).await?.id)
+    Ok(batches.begin_retry(&plan).await?.id)
 }
 
 /// Nobody has given the retry its order, as after a crash of the request's node.

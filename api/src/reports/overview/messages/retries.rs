@@ -23,7 +23,7 @@ impl MergedRows {
         filter: &TotalsFilter,
     ) -> Answer<Option<Self>> {
         let Some(batch) = batch else { return Ok(None) };
-        let retried = call.batches().attempts().retried(batch).await?;
+        let retried = call.batches().retried(batch).await?;
         let Some(mut totals) = retried.merged.as_deref().cloned() else {
             return Ok(None);
         };

@@ -23,16 +23,17 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
-use super::BatchRecord;
-use super::check::RunningCheck;
-use super::events::BatchReports;
-use super::job::BatchJob;
-use super::order::task::OrderTask;
-use super::outlook::Outlooks;
-use super::review::{ReviewTimes, read_review};
-use super::watch::{BatchWatch, Samples};
-use super::{BatchError, BatchPorts, BatchShared, BatchesInner, rate};
+use crate::check::RunningCheck;
+use crate::events::BatchReports;
+use crate::job::BatchJob;
+use crate::order::task::OrderTask;
+use crate::outlook::Outlooks;
+use crate::review::{ReviewTimes, read_review};
+use crate::types::{BatchError, BatchPorts};
+use crate::watch::{BatchWatch, Samples};
+use crate::{BatchShared, BatchesInner, rate};
 use update::PendingUpdate;
+use zajil_model::batch::BatchRecord;
 
 mod update;
 

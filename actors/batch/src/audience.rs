@@ -12,13 +12,17 @@ use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, StoreError};
 
-use super::attempts::{inherits_definition, is_attempt, is_in_audiences};
-use super::list_order::Cursor;
-use super::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
-    ListOrder, NewRow, RowSource, UploadRow, store,
-};
+use crate::attempts::{Campaign, inherits_definition, is_attempt, is_in_audiences};
+use crate::cells::CellReader;
+use crate::list_order::{Cursor, ListOrder};
+use crate::replace::KeptRows;
+use crate::row_conversion::NewRow;
+use crate::source::{RowSource, UploadRow};
+use crate::types::BatchError;
+use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
+use crate::{Batches, store};
 use contacts::{ContactHeader, ContactTest, GroupSource};
+use zajil_model::batch::BatchRecord;
 
 mod answers;
 pub(super) mod contacts;

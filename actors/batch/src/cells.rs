@@ -15,7 +15,10 @@ use zajil_storage::{
 };
 use zajil_tasks::boxed;
 
-use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, store};
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 
 /// Texts by the names of their columns, in the order of the list.
 pub type Cells = Vec<(String, String)>;

@@ -20,8 +20,10 @@ use zajil_model::time::Timestamp;
 use zajil_model::time::backoff::Backoff;
 use zajil_tasks::AbortOnDrop;
 
-use super::actor::{BatchActor, BatchMsg};
-use super::{BatchError, BatchRecord, BatchShared, BatchView, Batches};
+use crate::actor::{BatchActor, BatchMsg};
+use crate::types::{BatchError, BatchView};
+use crate::{BatchShared, Batches};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
 mod findings;

@@ -5,8 +5,8 @@ use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, RequestI
 use zajil_model::message::{Chunk, Message, Queue};
 use zajil_storage::StoreError;
 
-use super::BatchPorts;
-use super::row_conversion::RowCohorts;
+use crate::row_conversion::RowCohorts;
+use crate::types::BatchPorts;
 
 /// Maximum size of a chunk: messages that are stored together as one record
 /// (`docs/internals/ARCHITECTURE.md#limits`). The size is estimated from the messages.

@@ -12,9 +12,11 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError};
 use zajil_tasks::boxed;
 
-use super::actor::BatchMsg;
-use super::job::BatchJob;
-use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
+use crate::actor::BatchMsg;
+use crate::job::BatchJob;
+use crate::types::{BatchError, BatchUpdate};
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
 /// Instances have 3 s to confirm.

@@ -9,10 +9,13 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
 
-use super::receipts::Receipt;
-use super::row_conversion::ConvertedRows;
-use super::{BatchError, Batches};
-use super::{BatchRecord, LeftOutRow, Progress, RowSource};
+use crate::Batches;
+use crate::left_out::LeftOutRow;
+use crate::receipts::Receipt;
+use crate::row_conversion::ConvertedRows;
+use crate::source::RowSource;
+use crate::types::BatchError;
+use zajil_model::batch::{BatchRecord, Progress};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopiedRow {

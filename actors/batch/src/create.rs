@@ -14,8 +14,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, WriteResult};
 use zajil_tasks::boxed;
 
-use super::{BatchError, BatchShared, BatchView, Batches, NewBatch, notify, store};
-use super::{BatchRecord, Progress, Sender};
+use crate::types::{BatchError, BatchView, NewBatch};
+use crate::{BatchShared, Batches, notify, store};
+use zajil_model::batch::{BatchRecord, Progress, Sender};
 
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;

@@ -13,8 +13,10 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
-use super::outlook::{Outlooks, read_senders};
-use super::{BatchError, BatchRecord, Batches, rate};
+use crate::outlook::{Outlooks, read_senders};
+use crate::types::BatchError;
+use crate::{Batches, rate};
+use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Warns if a draft would have to wait for places that other messages have taken or that other

@@ -10,8 +10,10 @@ use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
-use super::people::Person;
-use super::{BatchRecord, Batches, UploadRow};
+use crate::Batches;
+use crate::people::Person;
+use crate::source::UploadRow;
+use zajil_model::batch::BatchRecord;
 
 /// A row that says no.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -8,8 +8,9 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
 use zajil_tasks::{boxed, join_all};
 
-use super::listing::CONCURRENT_READS;
-use super::{BatchRecord, Batches, store};
+use crate::listing::CONCURRENT_READS;
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns how many messages wait for the start of their batch, by instance. Counts only the

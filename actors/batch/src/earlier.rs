@@ -9,8 +9,10 @@ use zajil_model::problem::{Problem, ProblemCode};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
-use super::store::{ACCOUNTS, BATCHES, PROGRESS};
-use super::{BatchRecord, RefusedRow, RowSource};
+use crate::refused::RefusedRow;
+use crate::source::RowSource;
+use crate::store::{ACCOUNTS, BATCHES, PROGRESS};
+use zajil_model::batch::BatchRecord;
 
 /// The sentences are where Zajil 0.4 has stored them, and their codes are beside them.
 #[derive(Serialize, Deserialize)]

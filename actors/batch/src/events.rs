@@ -14,8 +14,8 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, Totals, WriteResult};
 use zajil_tasks::boxed;
 
-use super::BatchRecord;
-use super::rate;
+use crate::rate;
+use zajil_model::batch::BatchRecord;
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

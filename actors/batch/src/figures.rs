@@ -11,7 +11,7 @@ use zajil_model::reports::results::ResultCounts;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StatusCounts;
 
-use super::{BatchShared, Batches};
+use crate::{BatchShared, Batches};
 
 /// Values that the metrics show for a batch.
 #[derive(Clone, Debug)]

@@ -18,10 +18,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 use zajil_tasks::boxed;
 
-use super::outlook::read_senders;
-use super::outlook::{Outlooks, with_held_languages};
-use super::zones::UnsettledZones;
-use super::{BatchError, BatchPorts, BatchRecord, Batches, rate};
+use crate::outlook::{Outlooks, read_senders, with_held_languages};
+use crate::types::{BatchError, BatchPorts};
+use crate::zones::UnsettledZones;
+use crate::{Batches, rate};
+use zajil_model::batch::BatchRecord;
 
 pub(super) mod latest;
 pub(super) mod neighbours;

@@ -11,9 +11,10 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::forecast::Prospects;
-use super::zones::UnsettledZones;
-use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
+use crate::forecast::Prospects;
+use crate::types::{BatchError, BatchFailure, BatchView};
+use crate::zones::UnsettledZones;
+use crate::{BatchShared, Batches, rate};
 
 owner_request!(
     /// Asks the owner of a batch for its current view.

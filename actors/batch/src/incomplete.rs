@@ -10,8 +10,10 @@ use zajil_model::batch::machine::CopyMark;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_tasks::boxed;
 
-use super::command::JOB_TIMEOUT;
-use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, notify};
+use crate::command::JOB_TIMEOUT;
+use crate::types::{BatchError, BatchUpdate, BatchView};
+use crate::{Batches, notify};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
 impl Batches {

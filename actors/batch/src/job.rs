@@ -5,7 +5,7 @@ use zajil_actors_runtime::Barrier;
 use zajil_model::batch::machine::Event;
 use zajil_storage::RowWrite;
 
-use super::BatchError;
+use crate::types::BatchError;
 
 pub(super) struct BatchJob {
     pub(super) event: Event,

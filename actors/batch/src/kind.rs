@@ -17,11 +17,12 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
 
-use super::actor::{BatchActor, BatchMsg};
-use super::forecast::latest;
-use super::watch::{SAMPLES, Samples};
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
-use super::{BatchRecord, Batches, Progress};
+use crate::actor::{BatchActor, BatchMsg};
+use crate::forecast::latest;
+use crate::types::{BatchError, BatchPorts};
+use crate::watch::{SAMPLES, Samples};
+use crate::{BatchHandle, BatchShared, Batches, BatchesInner, store};
+use zajil_model::batch::{BatchRecord, Progress};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);

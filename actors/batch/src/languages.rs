@@ -8,8 +8,10 @@ use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::wording::LANGUAGE_FIELD;
-use super::{BatchRecord, BatchText, Batches, RefusedRow, store};
+use crate::refused::RefusedRow;
+use crate::wording::LANGUAGE_FIELD;
+use crate::{Batches, store};
+use zajil_model::batch::{BatchRecord, BatchText};
 
 impl Batches {
     #[boxed]

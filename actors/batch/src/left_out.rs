@@ -16,8 +16,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::receipts::{RECEIPTS, ReceiptPages};
-use super::{BLOCK_ROWS, BatchRecord, Batches, RowSource};
+use crate::Batches;
+use crate::receipts::{RECEIPTS, ReceiptPages};
+use crate::source::RowSource;
+use crate::upload::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LeftOutRow {

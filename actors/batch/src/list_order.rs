@@ -10,7 +10,9 @@ use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
-use super::{BLOCK_ROWS, BatchRecord, Batches};
+use crate::Batches;
+use crate::upload::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 
 /// Fewest messages that are read at a time. With many instances, each has few rows of a block.
 const MIN_STEP: usize = 100;

@@ -7,9 +7,10 @@ use zajil_model::batch::BatchState;
 use zajil_model::cluster::barrier::log::BarrierEntry;
 use zajil_tasks::join_all;
 
-use super::store::state_for_part;
-use super::{BatchPorts, BatchShared};
-use super::{BatchRecord, Sender};
+use crate::BatchShared;
+use crate::store::state_for_part;
+use crate::types::BatchPorts;
+use zajil_model::batch::{BatchRecord, Sender};
 
 /// Time limit for the confirmation of an instance. A confirmation takes milliseconds, unless the
 /// instance is still busy submitting messages.

@@ -13,9 +13,10 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
-use super::BatchRecord;
-use super::zones::UnsettledZones;
-use super::{BatchError, BatchPorts, PartWait, rate};
+use crate::rate;
+use crate::types::{BatchError, BatchPorts, PartWait};
+use crate::zones::UnsettledZones;
+use zajil_model::batch::BatchRecord;
 
 /// The outlooks of the instances that exist and have responded.
 #[derive(Debug, Default)]

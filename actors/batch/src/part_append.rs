@@ -18,10 +18,11 @@ use zajil_model::people::address::Address;
 use zajil_storage::{Append, Entry, MessageQueries, StoreError};
 use zajil_tasks::join_all;
 
-use super::BatchRecord;
-use super::chunks::{chunk, groups};
-use super::row_conversion::RowCohorts;
-use super::{BatchError, BatchPorts, Batches, store};
+use crate::chunks::{chunk, groups};
+use crate::row_conversion::RowCohorts;
+use crate::types::{BatchError, BatchPorts};
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 
 owner_request!(
     /// Appends rows of a batch to the part of an instance.

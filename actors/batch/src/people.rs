@@ -11,9 +11,12 @@ use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_tasks::AbortOnDrop;
 
-use super::declined::DeclinedPeople;
-use super::row_notes::hashes;
-use super::{BatchError, BatchRecord, Batches, UploadRow};
+use crate::Batches;
+use crate::declined::DeclinedPeople;
+use crate::row_notes::hashes;
+use crate::source::UploadRow;
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 /// An address, and the one that stands for its person.
 #[derive(Debug)]

@@ -19,19 +19,21 @@ use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 
-use super::forecast::Prospects;
-use super::languages::check_translations;
-use super::people::{Person, PersonSet, TakenRows};
-use super::refusal_counts::RefusalCounts;
-use super::row_conversion::RowConverter;
-use super::row_conversion::check_columns;
-use super::row_notes::{RowNotes, RowWatch};
-use super::source::UploadRow;
-use super::upload::channels;
-use super::wording::Wording;
-use super::zones::zone_rows;
-use super::{BatchError, Batches, DeclinedRow, NewBatch, SHOWN_REFUSALS, ZoneRows};
-use super::{BatchRecord, Progress, RefusedRow};
+use crate::declined::DeclinedRow;
+use crate::forecast::Prospects;
+use crate::languages::check_translations;
+use crate::people::{Person, PersonSet, TakenRows};
+use crate::refusal_counts::RefusalCounts;
+use crate::refused::RefusedRow;
+use crate::row_conversion::{RowConverter, check_columns};
+use crate::row_notes::{RowNotes, RowWatch};
+use crate::source::UploadRow;
+use crate::types::{BatchError, NewBatch};
+use crate::upload::channels;
+use crate::wording::Wording;
+use crate::zones::{ZoneRows, zone_rows};
+use crate::{Batches, SHOWN_REFUSALS};
+use zajil_model::batch::{BatchRecord, Progress};
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;

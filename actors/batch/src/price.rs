@@ -7,8 +7,9 @@ use zajil_model::reports::results::Charge;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
-use super::BatchRecord;
-use super::{BatchError, Batches};
+use crate::Batches;
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 /// Number of rows whose countries are read for an estimate. A larger batch is assumed to have the
 /// same share of each country, so that its page does not wait for millions of rows.

@@ -9,7 +9,7 @@ use zajil_model::id::BatchId;
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::{Batches, store};
+use crate::{Batches, store};
 
 /// Retries have no row, nor have batches that are older than this table.
 pub const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::new(

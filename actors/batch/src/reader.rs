@@ -11,10 +11,10 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::attempts::originals::OriginalSearch;
-use super::check::EndWait;
-use super::turn::RowJudge;
-use super::{Batches, BatchesInner, store};
+use crate::attempts::originals::OriginalSearch;
+use crate::check::EndWait;
+use crate::turn::RowJudge;
+use crate::{Batches, BatchesInner, store};
 
 /// Exists before the instances do, and gets the batches once those have started.
 #[derive(Debug)]

@@ -12,8 +12,13 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Progress, store};
-use super::{DeclinedRow, LeftOutRow, UploadRow};
+use crate::declined::DeclinedRow;
+use crate::left_out::LeftOutRow;
+use crate::source::UploadRow;
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
+use crate::{Batches, store};
+use zajil_model::batch::{BatchRecord, Progress};
 
 /// Rows whose receipts share a partition, and are read together: 50 kB, or 2 MB if all say no. Part
 /// of the stored keys.

@@ -12,8 +12,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::BatchRecord;
-use super::store::BATCHES;
+use crate::store::BATCHES;
+use zajil_model::batch::BatchRecord;
 
 /// Number of batches that are read to spare a group of replies the search for their rows.
 const RECENT_BATCHES: usize = 16;

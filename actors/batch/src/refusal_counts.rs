@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use zajil_model::problem::{self, code};
 
-use super::RefusedRow;
+use crate::refused::RefusedRow;
 
 /// Up to this many causes are told apart by their field, which is more than a person will read.
 /// The fields need a bound, because each row of a JSON list can have other ones.
@@ -75,7 +75,7 @@ mod tests {
     use zajil_model::problem::Problem;
 
     use super::*;
-    use crate::RowSource;
+    use crate::source::RowSource;
 
     #[test]
     fn rows_with_ever_new_fields_are_all_counted() {

@@ -10,9 +10,13 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::earlier::StoredRefusedRow;
-use super::store::{self, BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
-use super::{BatchError, BatchRecord, Batches, RowErrors, RowSource};
+use crate::Batches;
+use crate::earlier::StoredRefusedRow;
+use crate::row_conversion::RowErrors;
+use crate::source::RowSource;
+use crate::store::{self, BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 /// The newest batch of an account whose refused rows and cells are deleted.
 pub const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(

@@ -20,9 +20,12 @@ use zajil_model::problem::{self};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
-use super::command::JOB_TIMEOUT;
-use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, PlannedBatch, store};
+use crate::command::JOB_TIMEOUT;
+use crate::types::{BatchError, BatchUpdate, BatchView};
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
+use zajil_model::batch::machine::PlannedBatch;
 
 mod kept_rows;
 

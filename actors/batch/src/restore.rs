@@ -12,8 +12,10 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::command::JOB_TIMEOUT;
-use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
+use crate::command::JOB_TIMEOUT;
+use crate::types::{BatchError, BatchUpdate};
+use crate::{Batches, store};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
 /// The time of the restore for which the first start has prepared the store.

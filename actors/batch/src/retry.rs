@@ -16,9 +16,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{MessageQueries, MessageRecord, WriteResult};
 use zajil_tasks::boxed;
 
-use super::BatchRecord;
-use super::copy::{CopiedRow, CopyRows};
-use super::{BLOCK_ROWS, BatchError, Batches, notify, store};
+use crate::copy::{CopiedRow, CopyRows};
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
+use crate::{Batches, notify, store};
+use zajil_model::batch::BatchRecord;
 
 pub(super) mod automatic;
 pub mod cancel;

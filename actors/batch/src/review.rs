@@ -14,9 +14,11 @@ use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_tasks::{boxed, join_all, try_join_all};
 
-use super::command::JOB_TIMEOUT;
-use super::listing::CONCURRENT_READS;
-use super::{BatchError, BatchPorts, BatchRecord, BatchUpdate, Batches};
+use crate::Batches;
+use crate::command::JOB_TIMEOUT;
+use crate::listing::CONCURRENT_READS;
+use crate::types::{BatchError, BatchPorts, BatchUpdate};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
 /// A read that finds an edit tells the batches at once. This interval covers a lost request.

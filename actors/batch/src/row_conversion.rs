@@ -19,16 +19,16 @@ use zajil_model::problem::{self, Problem};
 use zajil_storage::RowWrite;
 use zajil_transport::{TransportFactory, Unfit};
 
-use super::cells::CellWriter;
-use super::left_out::LeftOutRow;
-use super::people::{Person, PersonSet, TakenRows};
-use super::refused::names;
-use super::row_notes::RowWatch;
-use super::source::{RowSource, UploadRow};
-use super::types::BatchError;
-use super::wording::{self, Filler, LANGUAGE_FIELD, Wording};
-use super::zones::zone_of;
-use super::{BatchRecord, Duplicates, Progress, RefusedRow};
+use crate::cells::CellWriter;
+use crate::left_out::LeftOutRow;
+use crate::people::{Person, PersonSet, TakenRows};
+use crate::refused::{RefusedRow, names};
+use crate::row_notes::RowWatch;
+use crate::source::{RowSource, UploadRow};
+use crate::types::BatchError;
+use crate::wording::{self, Filler, LANGUAGE_FIELD, Wording};
+use crate::zones::zone_of;
+use zajil_model::batch::{BatchRecord, Duplicates, Progress};
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;

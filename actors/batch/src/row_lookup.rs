@@ -6,9 +6,12 @@ use zajil_model::problem;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
-use super::list_order::row_of;
-use super::turn::RowJudge;
-use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
+use crate::Batches;
+use crate::list_order::row_of;
+use crate::turn::RowJudge;
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns the message of a row. Without `row`, returns the first message of each language in the

@@ -17,8 +17,9 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
-use super::row_conversion::ConvertedRows;
-use super::{BatchPorts, UploadRow};
+use crate::row_conversion::ConvertedRows;
+use crate::source::UploadRow;
+use crate::types::BatchPorts;
 
 /// Number of people whose message is remembered for a comparison: 18 MB. The duplicates of later
 /// people are skipped without one.

@@ -12,7 +12,12 @@ use zajil_model::id::AccountId;
 use zajil_model::message::Message;
 use zajil_tasks::boxed;
 
-use super::{BatchError, BatchRecord, Batches, Cells, RowSource, Wording};
+use crate::Batches;
+use crate::cells::Cells;
+use crate::source::RowSource;
+use crate::types::BatchError;
+use crate::wording::Wording;
+use zajil_model::batch::BatchRecord;
 
 /// The default shows all columns.
 #[derive(Debug, Default)]

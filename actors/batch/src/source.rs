@@ -9,7 +9,7 @@ use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 
-use super::row_conversion::{NewRow, RowErrors};
+use crate::row_conversion::{NewRow, RowErrors};
 
 /// Maximum size of a stored refused row, including the names of its columns. Up to 1,000 uploaded
 /// rows are stored with one append. If all are refused, they take 4 MiB, a quarter of the limit of

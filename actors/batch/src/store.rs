@@ -19,8 +19,10 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::{BatchPorts, PartRules};
-use super::{BatchRecord, Progress, RefusedRow};
+use crate::refused::RefusedRow;
+use crate::types::BatchPorts;
+use zajil_actors_records::batch_parts::PartRules;
+use zajil_model::batch::{BatchRecord, Progress};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;

@@ -11,8 +11,10 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{StoreError, Table, Totals};
 use zajil_tasks::boxed;
 
-use super::store::BATCHES;
-use super::{BatchError, BatchRecord, Batches, rate};
+use crate::store::BATCHES;
+use crate::types::BatchError;
+use crate::{Batches, rate};
+use zajil_model::batch::BatchRecord;
 
 pub const TOTALS: TypedTable<BatchId, (), KeptTotals> = TypedTable::new(
     Table::Batches,

@@ -16,14 +16,17 @@ use zajil_model::people::address::Address;
 use zajil_model::people::zone::Zone;
 use zajil_transport::TransportFactory;
 
+use crate::Batches;
 use crate::audience::contacts::ContactHeader;
-use crate::row_conversion::fill;
+use crate::row_conversion::{NewRow, fill};
+use crate::source::RowSource;
+use crate::types::BatchError;
 use crate::upload::channels;
-use crate::wording::Filler;
+use crate::wording::{Filler, Wording};
 use crate::zones::zone_of;
-use crate::{BatchError, BatchRecord, Batches, NewRow, RowSource, Wording};
 use gaps::RequiredColumns;
 use history::EarlierPeople;
+use zajil_model::batch::BatchRecord;
 
 mod contact;
 mod gaps;

@@ -35,10 +35,12 @@ use zajil_storage::{
 };
 use zajil_tasks::Tasks;
 
-use super::events::BatchEvents;
-use super::order::OrderPorts;
-use super::{BatchRecord, BatchText, Duplicates, Progress};
-use super::{CheckProgress, UploadReport, ZoneRows};
+use crate::check::CheckProgress;
+use crate::events::BatchEvents;
+use crate::order::OrderPorts;
+use crate::upload::UploadReport;
+use crate::zones::ZoneRows;
+use zajil_model::batch::{BatchRecord, BatchText, Duplicates, Progress};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {

@@ -26,19 +26,21 @@ use zajil_model::problem;
 use zajil_storage::{RowKey, StoreError};
 use zajil_transport::TransportFactory;
 
-use super::copy::{self, CopiedRow};
-use super::people::{Excluded, Person, TakenRows};
-use super::receipts::Receipt;
-use super::refusal_counts::RefusalCounts;
-use super::row_conversion::check_columns;
-use super::row_conversion::{ConvertedRows, RowConverter};
-use super::row_notes::{RowNotes, RowWatch};
-use super::source::UploadRow;
-use super::wording::Wording;
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, DeclinedRow, store};
-use super::{BatchRecord, Progress, RefusedRow, Sender};
+use crate::copy::{self, CopiedRow};
+use crate::declined::DeclinedRow;
+use crate::people::{Excluded, Person, TakenRows};
+use crate::receipts::Receipt;
+use crate::refusal_counts::RefusalCounts;
+use crate::refused::RefusedRow;
+use crate::row_conversion::{ConvertedRows, RowConverter, check_columns};
+use crate::row_notes::{RowNotes, RowWatch};
+use crate::source::UploadRow;
+use crate::types::{BatchError, BatchPorts};
+use crate::wording::Wording;
+use crate::{BatchHandle, BatchShared, Batches, store};
 pub use report::UploadReport;
 use withdraw::MessageIndex;
+use zajil_model::batch::{BatchRecord, Progress, Sender};
 
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;

@@ -18,8 +18,8 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, Table, Totals};
 
-use super::BatchRecord;
-use super::outlook::{Outlooks, with_held_languages};
+use crate::outlook::{Outlooks, with_held_languages};
+use zajil_model::batch::BatchRecord;
 
 /// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They
 /// bring the failures of the rows that were sent before it, which come a second or two late.

@@ -8,8 +8,8 @@ use zajil_model::message::Payload;
 use zajil_model::message::template::{RenderError, Template};
 use zajil_model::reports::link_token::PLACEHOLDER;
 
-use super::row_conversion::{RowErrors, fault};
-use super::{BatchText, ChosenTemplate};
+use crate::row_conversion::{RowErrors, fault};
+use zajil_model::batch::{BatchText, ChosenTemplate};
 
 mod filler;
 mod translations;

@@ -7,7 +7,8 @@ use zajil_model::people::zone::Zone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use crate::{BatchRecord, ZoneRows};
+use crate::zones::ZoneRows;
+use zajil_model::batch::BatchRecord;
 
 /// `zones` count all rows, and `people` are some of them.
 pub fn zone_warnings(

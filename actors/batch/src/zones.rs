@@ -13,7 +13,10 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 
-use super::{BatchRecord, NewRow, RowErrors, RowSource, rate};
+use crate::rate;
+use crate::row_conversion::{NewRow, RowErrors};
+use crate::source::RowSource;
+use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct ZoneRows {

@@ -13,7 +13,8 @@ use super::originals::rows_of_person;
 use super::{link, reminders};
 use crate::list_order::row_of;
 use crate::store::BATCHES;
-use crate::{BatchError, BatchRecord};
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 const UNTIL_CONVERTED: Kept = Kept::Until("they are converted");
 

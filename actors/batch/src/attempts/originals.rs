@@ -21,9 +21,11 @@ use zajil_model::message::Payload;
 use zajil_model::people::address::Address;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
-use super::earlier;
 use super::reminders::OtherReminders;
-use crate::{BLOCK_ROWS, BatchRecord, Batches, Campaign, Duplicates, store};
+use super::{Campaign, earlier};
+use crate::upload::BLOCK_ROWS;
+use crate::{Batches, store};
+use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Serves one group of rows, for which it reads each batch once.
 pub(crate) struct OriginalSearch<'a> {

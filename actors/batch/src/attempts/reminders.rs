@@ -15,7 +15,8 @@ use zajil_tasks::boxed;
 
 use super::{Batches, change_relatives, is_attempt, says_the_same, stored_relatives};
 use crate::store::BATCHES;
-use crate::{BatchError, BatchRecord};
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 /// What a reminder must not repeat.
 pub(crate) struct OtherReminders {

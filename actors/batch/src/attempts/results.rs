@@ -7,8 +7,8 @@ use zajil_storage::{StatusCounts, StoreError, Totals};
 use zajil_tasks::boxed;
 
 use super::Campaign;
-use crate::BatchView;
 use crate::Batches;
+use crate::types::BatchView;
 
 impl Batches {
     /// Replaces the figures in the view of a batch with those of all its attempts.

@@ -15,8 +15,10 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord,
 use zajil_tasks::boxed;
 
 use super::Campaign;
-use crate::Batches;
-use crate::{BLOCK_ROWS, BatchError, BatchRecord, rate};
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
+use crate::{Batches, rate};
+use zajil_model::batch::BatchRecord;
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than
 /// these, so the retries of a larger batch are shown separately.

@@ -6,7 +6,10 @@ use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
 use zajil_model::id::AccountId;
 
 use super::BatchSource;
-use crate::{BatchError, Batches, NewRow, UploadRow};
+use crate::Batches;
+use crate::row_conversion::NewRow;
+use crate::source::UploadRow;
+use crate::types::BatchError;
 
 impl BatchSource<'_> {
     /// If the earlier batch is itself a follow-up of a batch to contacts, its rows have the column of

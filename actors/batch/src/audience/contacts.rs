@@ -12,7 +12,10 @@ use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 
 use super::copied;
-use crate::{BLOCK_BYTES, BLOCK_ROWS, Batches, NewRow, UploadRow};
+use crate::Batches;
+use crate::row_conversion::NewRow;
+use crate::source::UploadRow;
+use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
 
 /// Decides whether a contact is in the filter. It also gets the names of all columns.
 pub type ContactTest<'a> = dyn FnMut(&Contact, &[String]) -> bool + Send + 'a;

@@ -13,8 +13,8 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord};
 use super::Check;
 use crate::people::Person;
 use crate::turn::RowJudge;
-use crate::upload::Uploader;
-use crate::{BLOCK_ROWS, BatchError};
+use crate::types::BatchError;
+use crate::upload::{BLOCK_ROWS, Uploader};
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {

@@ -10,7 +10,9 @@ use zajil_storage::TotalsFilter;
 use zajil_tasks::{boxed, join_all};
 
 use super::{Prospects, expires_in_own_pause};
-use crate::{BatchError, BatchRecord, BatchShared, Batches};
+use crate::types::BatchError;
+use crate::{BatchShared, Batches};
+use zajil_model::batch::BatchRecord;
 
 /// Age at which the forecast of a running batch is renewed: the usual interval of scrapes. Each
 /// renewal counts the rows, and sends a request to every instance of the batch.

@@ -16,8 +16,10 @@ use zajil_storage::{Totals, TotalsFilter};
 use zajil_tasks::{boxed, try_join_all};
 
 use super::latest::MAX_AGE_SCHEDULED;
+use crate::Batches;
 use crate::outlook::Outlooks;
-use crate::{BatchError, BatchPorts, BatchRecord, Batches};
+use crate::types::{BatchError, BatchPorts};
+use zajil_model::batch::BatchRecord;
 
 /// Maximum number of neighbours of a batch. Each costs a count and a request to its instances.
 const MAX_NEIGHBOURS: usize = 32;

@@ -8,9 +8,13 @@ use zajil_storage::StoreError;
 use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::rows::explained;
+use crate::Batches;
 use crate::reading::RowReader;
-use crate::upload::Uploader;
-use crate::{BatchError, BatchRecord, Batches, Duplicates, RetryRequest, UploadReport, UploadRow};
+use crate::retry::RetryRequest;
+use crate::source::UploadRow;
+use crate::types::BatchError;
+use crate::upload::{UploadReport, Uploader};
+use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Blocks that are read and wait to be stored. One is enough to keep both tasks busy.
 const WAITING_BLOCKS: usize = 1;

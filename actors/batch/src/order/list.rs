@@ -9,8 +9,10 @@ use zajil_model::problem;
 use zajil_storage::StoreError;
 
 use super::copy::{Blocks, ReadRows};
+use crate::Batches;
 use crate::reading::{ListOrigin, RowBlock, RowReader, list_problem};
-use crate::{BatchError, BatchRecord, Batches};
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 /// Maximum number of stored lists that a node reads at a time. Each is in memory as a whole, with up
 /// to 256 MiB for the largest workbook.

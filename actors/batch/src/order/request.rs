@@ -11,13 +11,14 @@ use zajil_model::problem::Problem;
 use zajil_storage::RowWrite;
 use zajil_tasks::boxed;
 
+use crate::Batches;
 use crate::command::JOB_TIMEOUT;
-use crate::provenance::PROVENANCE;
+use crate::provenance::{PROVENANCE, Provenance};
+use crate::retry::RetryPlan;
 use crate::row_conversion::check_columns;
-use crate::{
-    BatchError, BatchRecord, BatchUpdate, BatchView, Batches, NewBatch, Provenance, RetryPlan,
-    UploadReport,
-};
+use crate::types::{BatchError, BatchUpdate, BatchView, NewBatch};
+use crate::upload::UploadReport;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::{Event, OrderStep};
 
 /// Describes a whole campaign.

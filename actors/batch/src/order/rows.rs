@@ -7,8 +7,12 @@ use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::audience::AudienceReader;
 use crate::reading::RowReader;
-use crate::{AudienceReader, BatchError, BatchRecord, Batches, Duplicates, UploadRow};
+use crate::source::UploadRow;
+use crate::types::BatchError;
+use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Previews and copies both read their rows with this.
 #[derive(Debug)]

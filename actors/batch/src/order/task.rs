@@ -10,7 +10,9 @@ use zajil_model::time::backoff::Backoff;
 use zajil_tasks::AbortOnDrop;
 
 use crate::actor::BatchActor;
-use crate::{BatchError, BatchRecord, BatchShared, Batches};
+use crate::types::BatchError;
+use crate::{BatchShared, Batches};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::{Event, OrderStep};
 
 /// Pauses after a failed attempt. The next one goes on at the bookmark, so it costs little.

@@ -13,7 +13,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use crate::{BatchError, BatchShared, BatchView, Batches, UploadReport};
+use crate::types::{BatchError, BatchView};
+use crate::upload::UploadReport;
+use crate::{BatchShared, Batches};
 
 /// How long one request to the owner waits. A small campaign has started by then, and the page that
 /// follows "Send" still comes within a second.

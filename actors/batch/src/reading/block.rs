@@ -2,7 +2,7 @@
 
 use zajil_lists::Row;
 
-use crate::{BLOCK_BYTES, BLOCK_ROWS};
+use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
 
 #[derive(Debug, Default)]
 pub struct RowBlock {

@@ -12,7 +12,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::reports::link_token::PLACEHOLDER;
 
 use super::recipient::CodeCell;
-use crate::Wording;
+use crate::wording::Wording;
 
 /// The column of an export that has the names of a contact's groups. Other programs use the plain
 /// word `groups` for their own purposes, so an import ignores that one.

@@ -8,7 +8,7 @@ use zajil_model::contacts::{NewContact, group_column};
 use zajil_model::problem::{self, Problem};
 
 use super::{CONTACT_GROUPS, note_name};
-use crate::{NewRow, RowErrors};
+use crate::row_conversion::{NewRow, RowErrors};
 
 mod cells;
 mod layout;

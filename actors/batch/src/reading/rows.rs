@@ -20,7 +20,10 @@ use zajil_model::time::Timestamp;
 use super::columns::{Columns, note_name};
 use super::recipient;
 use super::tally::Tally;
-use crate::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
+use crate::row_conversion::{NewRow, RowErrors};
+use crate::source::{RowSource, UploadRow};
+use crate::wording::Wording;
+use zajil_model::batch::BatchText;
 
 mod consent;
 mod copies;

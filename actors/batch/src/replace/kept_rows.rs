@@ -17,13 +17,19 @@ use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::audience::Gaps;
 use crate::audience::contacts::ContactHeader;
-use crate::list_order::{Cursor, row_of};
-use crate::wording::Filler;
-use crate::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, CellReader, Cells, Gaps, LeftOutRow,
-    LeftOutRows, ListOrder, NewRow, RefusedRow, RowErrors, RowSource, UploadRow, Wording,
-};
+use crate::cells::{CellReader, Cells};
+use crate::left_out::{LeftOutRow, LeftOutRows};
+use crate::list_order::{Cursor, ListOrder, row_of};
+use crate::refused::RefusedRow;
+use crate::row_conversion::{NewRow, RowErrors};
+use crate::source::{RowSource, UploadRow};
+use crate::types::BatchError;
+use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
+use crate::wording::{Filler, Wording};
+use zajil_model::batch::BatchRecord;
 
 #[derive(Debug)]
 pub(crate) struct KeptRows {

@@ -17,8 +17,10 @@ use zajil_storage::RowWrite;
 use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::{RetryRequest, not_after};
+use crate::Batches;
 use crate::actor::BatchActor;
-use crate::{BatchError, BatchRecord, Batches};
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
 /// Pause after an attempt that has met an obstacle. A person must remove most obstacles, and each

@@ -12,7 +12,8 @@ use zajil_storage::Table;
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::{BatchError, BatchRecord, BatchUpdate};
+use crate::types::{BatchError, BatchUpdate};
+use zajil_model::batch::BatchRecord;
 
 /// How often a cancel reads the attempts. An attempt may finish or create its retry meanwhile, and
 /// the last round only finds that nothing is left.

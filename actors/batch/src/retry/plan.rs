@@ -13,11 +13,12 @@ use zajil_storage::{MessageRecord, RowWrite};
 use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after};
-use crate::Sender;
-use crate::attempts::RELATIVES;
+use crate::attempts::{Campaign, RELATIVES};
 use crate::declined::DeclinedPeople;
-use crate::{BatchError, BatchRecord, Campaign, store};
+use crate::store;
+use crate::types::BatchError;
 use zajil_model::batch::retry::too_old;
+use zajil_model::batch::{BatchRecord, Sender};
 
 /// What a retry would take.
 #[derive(Clone, Debug)]

@@ -8,7 +8,9 @@ use zajil_model::people::address::Address;
 use zajil_tasks::boxed;
 
 use super::RowJudge;
-use crate::{BatchError, BatchRecord, Batches};
+use crate::Batches;
+use crate::types::BatchError;
+use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns why a batch to contacts would not take the person with these addresses now.

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use zajil_model::contacts::column::are_same;
 use zajil_model::message::template::ColumnUse;
 
-use crate::{Cells, Wording};
+use crate::cells::Cells;
+use crate::wording::Wording;
 
 /// The columns that fill a placeholder without a default.
 #[derive(Debug, Default)]

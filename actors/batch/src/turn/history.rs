@@ -16,8 +16,10 @@ use zajil_model::people::address::Address;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord};
 
 use super::RowJudge;
+use crate::attempts::Campaign;
 use crate::people::Person;
-use crate::{BLOCK_ROWS, BatchError, Campaign};
+use crate::types::BatchError;
+use crate::upload::BLOCK_ROWS;
 
 /// How many of a person's newest messages an automatic retry reads. It comes about a day after its
 /// row, and even a long conversation has fewer messages in that time.

@@ -7,8 +7,8 @@ use zajil_model::contacts::column::Uncompared;
 use zajil_model::problem::{self, Problem};
 
 use super::UploadProgress;
-use crate::Progress;
 use crate::reading::RowReader;
+use zajil_model::batch::Progress;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct UploadReport {

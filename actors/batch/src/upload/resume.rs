@@ -8,8 +8,9 @@ use zajil_storage::{RowKey, StoreError};
 
 use super::{BLOCK_ROWS, LocalUpload};
 use crate::people::TakenRows;
-use crate::{BatchError, store};
-use crate::{Duplicates, Progress};
+use crate::store;
+use crate::types::BatchError;
+use zajil_model::batch::{Duplicates, Progress};
 
 /// Number of recipients that are read at a time to detect duplicates.
 pub(super) const RECIPIENT_PAGE_SIZE: usize = 10_000;

@@ -10,9 +10,10 @@ use zajil_model::message::refusal::Reason;
 
 use super::resume::RECIPIENT_PAGE_SIZE;
 use super::{BLOCK_ROWS, LocalUpload};
+use crate::declined::DeclinedRow;
 use crate::list_order::row_of;
 use crate::people::Person;
-use crate::{BatchError, DeclinedRow};
+use crate::types::BatchError;
 
 /// The messages of a batch by their person, about 60 bytes each. They are read only when a row says
 /// no, and each only once.

@@ -10,9 +10,11 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
 use crate::chunks::{chunk, groups};
+use crate::refused::RefusedRow;
 use crate::row_conversion::{ConvertedRows, RowCohorts};
-use crate::{BatchError, SHOWN_REFUSALS, part_append, store};
-use crate::{Progress, RefusedRow};
+use crate::types::BatchError;
+use crate::{SHOWN_REFUSALS, part_append, store};
+use zajil_model::batch::Progress;
 
 impl LocalUpload {
     /// Stores a block, and notifies the instances that have new rows.

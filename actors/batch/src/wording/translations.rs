@@ -4,7 +4,7 @@ use zajil_model::contacts::column::{are_same, choose_language};
 use zajil_model::problem::Problem;
 
 use super::Wording;
-use crate::{BatchText, ChosenTemplate};
+use zajil_model::batch::{BatchText, ChosenTemplate};
 
 /// The field of all errors about the languages of rows.
 pub(crate) const LANGUAGE_FIELD: &str = "channel_template.language_column";

@@ -10,7 +10,7 @@ use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
 
 use super::RowReader;
-use crate::RowSource;
+use crate::source::RowSource;
 
 /// What an import of contacts learns from its rows, also from those that it does not take.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use zajil_lists::RowContent;
 use zajil_model::contacts::Contact;
 
 use super::{RowReader, cells};
-use crate::UploadRow;
+use crate::source::UploadRow;
 
 impl RowReader {
     /// Applies the filter to a contact before it becomes a row, for which [`Self::check_copy`] does

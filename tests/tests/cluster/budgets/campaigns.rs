@@ -156,8 +156,7 @@ pub(super) async fn copy_audiences(meter: &Meter) -> Result<()> {
     with_audience["audience"] = group;
     let id = copy(meter, "create_batch", "", with_audience).await?;
     let text = json!({ "content": "See you in {{City}}" });
-    let id = copy(meter, "replace_batch", &id, text).await?;
-    copy(meter, "renew_batch", &id, json!({})).await.map(drop)
+    copy(meter, "replace_batch", &id, text).await.map(drop)
 }
 
 pub(super) async fn fill_from_draft(meter: &Meter) -> Result<()> {

@@ -47,6 +47,7 @@ pub use zajil_actors_instance as instance;
 use zajil_actors_instance::devices;
 pub use zajil_actors_key_quota as key_quota;
 pub use zajil_actors_limits::{daily_limit, holders, marketing_cap, opt_outs};
+pub use zajil_actors_reading as reading;
 pub use zajil_actors_records::{
     audit, channel, channel_management, directory, drafts, feed, idempotency, identity, inbound,
     media,

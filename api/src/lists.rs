@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use zajil_actors::batch::reading::RowReader;
 use zajil_actors::batch::{RefusalCounts, RefusedRow};
+use zajil_actors::reading::RowReader;
 use zajil_contract::batches::AnswerColumn;
 use zajil_contract::causes::Cause;
 use zajil_contract::lists::{Conditions, EqualRefusals, RefusedRowBody};

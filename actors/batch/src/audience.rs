@@ -16,12 +16,10 @@ use crate::attempts::{Campaign, inherits_definition, is_attempt, is_in_audiences
 use crate::cells::CellReader;
 use crate::list_order::{Cursor, ListOrder};
 use crate::replace::KeptRows;
-use crate::row_conversion::NewRow;
-use crate::source::{RowSource, UploadRow};
 use crate::types::BatchError;
-use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
 use crate::{Batches, store};
 use contacts::{ContactHeader, ContactTest, GroupSource};
+use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, RowSource, UploadRow};
 use zajil_model::batch::BatchRecord;
 
 mod answers;

@@ -16,8 +16,8 @@ use zajil_storage::{
 use zajil_tasks::boxed;
 
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, store};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
 /// Texts by the names of their columns, in the order of the list.

@@ -13,8 +13,8 @@ use crate::Batches;
 use crate::left_out::LeftOutRow;
 use crate::receipts::Receipt;
 use crate::row_conversion::ConvertedRows;
-use crate::source::RowSource;
 use crate::types::BatchError;
+use zajil_actors_reading::RowSource;
 use zajil_model::batch::{BatchRecord, Progress};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

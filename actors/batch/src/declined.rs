@@ -12,7 +12,7 @@ use zajil_storage::StoreError;
 
 use crate::Batches;
 use crate::people::Person;
-use crate::source::UploadRow;
+use zajil_actors_reading::UploadRow;
 use zajil_model::batch::BatchRecord;
 
 /// A row that says no.

@@ -10,8 +10,8 @@ use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
 use crate::refused::RefusedRow;
-use crate::source::RowSource;
 use crate::store::{ACCOUNTS, BATCHES, PROGRESS};
+use zajil_actors_reading::RowSource;
 use zajil_model::batch::BatchRecord;
 
 /// The sentences are where Zajil 0.4 has stored them, and their codes are beside them.

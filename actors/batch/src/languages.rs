@@ -9,8 +9,8 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use crate::refused::RefusedRow;
-use crate::wording::LANGUAGE_FIELD;
 use crate::{Batches, store};
+use zajil_actors_reading::wording::LANGUAGE_FIELD;
 use zajil_model::batch::{BatchRecord, BatchText};
 
 impl Batches {

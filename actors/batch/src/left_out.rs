@@ -18,8 +18,7 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::receipts::{RECEIPTS, ReceiptPages};
-use crate::source::RowSource;
-use crate::upload::BLOCK_ROWS;
+use zajil_actors_reading::{BLOCK_ROWS, RowSource};
 use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

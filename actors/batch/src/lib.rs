@@ -69,7 +69,6 @@ mod price;
 pub mod provenance;
 mod rate;
 mod reader;
-pub mod reading;
 pub mod receipts;
 mod recent;
 mod refusal_counts;
@@ -83,14 +82,12 @@ mod row_conversion;
 mod row_lookup;
 mod row_notes;
 mod shown_columns;
-mod source;
 pub mod store;
 pub mod totals;
 mod turn;
 mod types;
 mod upload;
 pub mod watch;
-mod wording;
 mod zone_warnings;
 mod zones;
 
@@ -116,8 +113,10 @@ pub use refused::RefusedRow;
 pub use remote_upload::Upload;
 pub use restore::batches_with_groups;
 pub use retry::{RetryOption, RetryPlan, RetryRequest};
-pub use row_conversion::{NewRow, RowErrors};
 pub use row_notes::RowNotes;
+pub use zajil_actors_reading::{
+    BLOCK_BYTES, BLOCK_ROWS, NewRow, RowErrors, RowSource, UploadRow, Wording,
+};
 pub use zajil_actors_records::batch_parts::{
     BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState,
 };
@@ -130,11 +129,9 @@ pub use zajil_model::batch::{
 
 pub use recent::RecentBatches;
 pub use shown_columns::ShownColumns;
-pub use source::{RowSource, UploadRow};
 pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
-pub use upload::{BLOCK_BYTES, BLOCK_ROWS, UploadProgress, UploadReport};
-pub use wording::Wording;
+pub use upload::{UploadProgress, UploadReport};
 pub use zone_warnings::zone_warnings;
 pub use zones::ZoneRows;
 

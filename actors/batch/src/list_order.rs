@@ -11,7 +11,7 @@ use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::upload::BLOCK_ROWS;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
 /// Fewest messages that are read at a time. With many instances, each has few rows of a block.

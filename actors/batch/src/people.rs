@@ -14,8 +14,8 @@ use zajil_tasks::AbortOnDrop;
 use crate::Batches;
 use crate::declined::DeclinedPeople;
 use crate::row_notes::hashes;
-use crate::source::UploadRow;
 use crate::types::BatchError;
+use zajil_actors_reading::UploadRow;
 use zajil_model::batch::BatchRecord;
 
 /// An address, and the one that stands for its person.

@@ -27,12 +27,11 @@ use crate::refusal_counts::RefusalCounts;
 use crate::refused::RefusedRow;
 use crate::row_conversion::{RowConverter, check_columns};
 use crate::row_notes::{RowNotes, RowWatch};
-use crate::source::UploadRow;
 use crate::types::{BatchError, NewBatch};
 use crate::upload::channels;
-use crate::wording::Wording;
 use crate::zones::{ZoneRows, zone_rows};
 use crate::{Batches, SHOWN_REFUSALS};
+use zajil_actors_reading::{UploadRow, Wording};
 use zajil_model::batch::{BatchRecord, Progress};
 
 /// Maximum number of messages in a preview.

@@ -14,10 +14,9 @@ use zajil_tasks::boxed;
 
 use crate::declined::DeclinedRow;
 use crate::left_out::LeftOutRow;
-use crate::source::UploadRow;
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, store};
+use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
 use zajil_model::batch::{BatchRecord, Progress};
 
 /// Rows whose receipts share a partition, and are read together: 50 kB, or 2 MB if all say no. Part

@@ -75,7 +75,7 @@ mod tests {
     use zajil_model::problem::Problem;
 
     use super::*;
-    use crate::source::RowSource;
+    use zajil_actors_reading::RowSource;
 
     #[test]
     fn rows_with_ever_new_fields_are_all_counted() {

@@ -12,10 +12,9 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::earlier::StoredRefusedRow;
-use crate::row_conversion::RowErrors;
-use crate::source::RowSource;
 use crate::store::{self, BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
 use crate::types::BatchError;
+use zajil_actors_reading::{RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
 
 /// The newest batch of an account whose refused rows and cells are deleted.

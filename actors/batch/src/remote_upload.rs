@@ -7,10 +7,10 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 use zajil_tasks::boxed;
 
-use crate::source::UploadRow;
 use crate::types::BatchError;
 use crate::upload::{LocalUpload, UploadProgress, Uploader};
 use crate::{Batches, SHOWN_REFUSALS};
+use zajil_actors_reading::UploadRow;
 
 owner_request!(
     /// Passes a block of uploaded rows to the owner of their batch. Returns `None` if the owner
@@ -132,7 +132,7 @@ pub struct Upload {
 }
 
 impl Upload {
-    /// Adds the next rows, at most [`BLOCK_ROWS`](crate::upload::BLOCK_ROWS). They are durable when this
+    /// Adds the next rows, at most [`BLOCK_ROWS`](zajil_actors_reading::BLOCK_ROWS). They are durable when this
     /// returns. Rows with numbers below `rows_received` are skipped, because they were processed
     /// before.
     ///

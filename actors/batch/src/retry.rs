@@ -18,8 +18,8 @@ use zajil_tasks::boxed;
 
 use crate::copy::{CopiedRow, CopyRows};
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, notify, store};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
 pub(super) mod automatic;

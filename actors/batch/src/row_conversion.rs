@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
+use zajil_actors_reading::{NewRow, RowErrors, fault};
 use zajil_model::batch::cohort::Cohort;
 use zajil_model::batch::{LeftOut, pick_instance};
 use zajil_model::channel_templates::TemplateSlots;
@@ -24,29 +24,14 @@ use crate::left_out::LeftOutRow;
 use crate::people::{Person, PersonSet, TakenRows};
 use crate::refused::{RefusedRow, names};
 use crate::row_notes::RowWatch;
-use crate::source::{RowSource, UploadRow};
 use crate::types::BatchError;
-use crate::wording::{self, Filler, LANGUAGE_FIELD, Wording};
 use crate::zones::zone_of;
+use zajil_actors_reading::wording::{self, Filler, LANGUAGE_FIELD};
+use zajil_actors_reading::{RowSource, UploadRow, Wording};
 use zajil_model::batch::{BatchRecord, Duplicates, Progress};
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;
-
-/// An uploaded row that could be parsed.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct NewRow {
-    pub recipient: Address,
-    /// Values of the placeholders.
-    pub variables: Vec<(String, String)>,
-    /// Text that replaces the text of the batch. Its placeholders are not filled.
-    pub content: Option<String>,
-    /// The client's reference for the message.
-    pub client_ref: Option<String>,
-}
-
-/// Why a row is refused. Each problem has its field.
-pub type RowErrors = Vec<Problem>;
 
 /// Cohorts by the numbers of their rows. Rows without a cohort are missing.
 pub(super) type RowCohorts = FxHashMap<u64, Cohort>;
@@ -357,10 +342,6 @@ pub(super) fn check_columns(record: &BatchRecord, rows: &[UploadRow]) -> Result<
         }
     }
     Ok(())
-}
-
-pub(super) fn fault(field: &str, problem: Problem) -> RowErrors {
-    vec![problem.at(field)]
 }
 
 /// Returns the error for a text whose placeholders cannot be filled. The error names the columns.

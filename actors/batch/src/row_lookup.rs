@@ -10,7 +10,7 @@ use crate::Batches;
 use crate::list_order::row_of;
 use crate::turn::RowJudge;
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
 impl Batches {

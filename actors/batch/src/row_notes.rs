@@ -18,8 +18,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use crate::row_conversion::ConvertedRows;
-use crate::source::UploadRow;
 use crate::types::BatchPorts;
+use zajil_actors_reading::UploadRow;
 
 /// Number of people whose message is remembered for a comparison: 18 MB. The duplicates of later
 /// people are skipped without one.

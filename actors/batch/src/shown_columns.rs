@@ -14,9 +14,8 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::cells::Cells;
-use crate::source::RowSource;
 use crate::types::BatchError;
-use crate::wording::Wording;
+use zajil_actors_reading::{RowSource, Wording};
 use zajil_model::batch::BatchRecord;
 
 /// The default shows all columns.

@@ -18,14 +18,14 @@ use zajil_transport::TransportFactory;
 
 use crate::Batches;
 use crate::audience::contacts::ContactHeader;
-use crate::row_conversion::{NewRow, fill};
-use crate::source::RowSource;
+use crate::row_conversion::fill;
 use crate::types::BatchError;
 use crate::upload::channels;
-use crate::wording::{Filler, Wording};
 use crate::zones::zone_of;
 use gaps::RequiredColumns;
 use history::EarlierPeople;
+use zajil_actors_reading::wording::Filler;
+use zajil_actors_reading::{NewRow, RowSource, Wording};
 use zajil_model::batch::BatchRecord;
 
 mod contact;

@@ -17,6 +17,7 @@ use std::sync::atomic::Ordering;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_records::directory::Directory;
 use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::order::Bookmark;
@@ -34,20 +35,12 @@ use crate::refusal_counts::RefusalCounts;
 use crate::refused::RefusedRow;
 use crate::row_conversion::{ConvertedRows, RowConverter, check_columns};
 use crate::row_notes::{RowNotes, RowWatch};
-use crate::source::UploadRow;
 use crate::types::{BatchError, BatchPorts};
-use crate::wording::Wording;
 use crate::{BatchHandle, BatchShared, Batches, store};
 pub use report::UploadReport;
 use withdraw::MessageIndex;
+use zajil_actors_reading::{UploadRow, Wording};
 use zajil_model::batch::{BatchRecord, Progress, Sender};
-
-/// Maximum number of rows in a block, which is stored as a whole.
-pub const BLOCK_ROWS: usize = 1_000;
-
-/// Size in bytes at which a block is full: [`BLOCK_ROWS`] rows of 4 KiB, and a quarter of the limit
-/// of an append. Without it, a block of the longest rows would take 128 MiB.
-pub const BLOCK_BYTES: usize = 4 << 20;
 
 /// Number of a batch's first messages in which the links of headers are checked. That shows a wrong
 /// column, and takes a few hundredths of a second. A preview checks all.

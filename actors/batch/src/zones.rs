@@ -14,8 +14,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 
 use crate::rate;
-use crate::row_conversion::{NewRow, RowErrors};
-use crate::source::RowSource;
+use zajil_actors_reading::{NewRow, RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

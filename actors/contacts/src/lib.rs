@@ -4,7 +4,7 @@
 //! contact, its phone number, its memberships and the counts in one append to its log. Every node
 //! reads these [rows] from the store, so reading needs no owner. The rules are in
 //! [`zajil_model::contacts`]. The rows of an import are read like those of a campaign, in
-//! `actors/batch/src/reading/contacts.rs`.
+//! `actors/reading/src/contacts.rs`.
 
 use std::sync::Arc;
 

@@ -4,11 +4,11 @@ use std::ops::{ControlFlow, Deref};
 
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use zajil_actors::batch::reading::RowBlock;
-use zajil_actors::batch::reading::{ListOrigin, RowReader, list_problem};
 use zajil_actors::batch::{
     BatchError, BatchPreview, NewBatch, Progress, ShownColumns, zone_warnings,
 };
+use zajil_actors::reading::RowBlock;
+use zajil_actors::reading::{ListOrigin, RowReader, list_problem};
 use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;

@@ -5,8 +5,8 @@
 //! at the end of the file.
 
 use axum::extract::Request;
-use zajil_actors::batch::reading::{ListOrigin, RowReader};
 use zajil_actors::batch::{BatchError, BatchRecord, Progress, UploadReport};
+use zajil_actors::reading::{ListOrigin, RowReader};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::{RowNumber, UploadResult};
 use zajil_lists::{Language, ListOptions};

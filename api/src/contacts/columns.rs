@@ -1,6 +1,6 @@
 //! Lists the columns of contacts, and checks the columns that a request names.
 
-use zajil_actors::batch::reading::contacts::check_column_name;
+use zajil_actors::reading::contacts::check_column_name;
 use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};
 use zajil_contract::lists::Conditions;
 use zajil_lists::quoted;

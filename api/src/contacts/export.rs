@@ -1,8 +1,8 @@
 //! Route that downloads contacts as CSV, in the columns that an import reads.
 
 use futures_util::stream;
-use zajil_actors::batch::reading::contacts::EXPORT_COLUMNS;
 use zajil_actors::contacts::Selection;
+use zajil_actors::reading::contacts::EXPORT_COLUMNS;
 use zajil_contract::contacts::ExportContacts;
 use zajil_contract::route::File;
 use zajil_model::contacts::column::are_same;

@@ -1,7 +1,7 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
-use zajil_actors::batch::reading::contacts::ContactReader;
 use zajil_actors::contacts::{Decisions, ImportEffect, ListRow, Mode, RowContent};
+use zajil_actors::reading::contacts::ContactReader;
 use zajil_contract::contacts::{
     ImportContacts, ImportedContacts, MAX_WORDS, PreviewContactImport, SkippedColumns,
 };

@@ -1,10 +1,10 @@
 //! What the imports of contacts and opt-outs share: they count their rows, and name the refused
 //! ones and the ignored columns.
 
-use zajil_actors::batch::reading::{ImportedConsent, RowReader, list_problem};
-use zajil_actors::batch::reading::{cells, note_name};
-use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
+use zajil_actors::batch::RefusedRow;
 pub(crate) use zajil_actors::contacts::Mode;
+use zajil_actors::reading::{ImportedConsent, RowReader, list_problem};
+use zajil_actors::reading::{NewRow, RowErrors, cells, note_name};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::contacts::column::Filter;

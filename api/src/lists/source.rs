@@ -1,7 +1,7 @@
 //! Reads the list in the body of a request, block by block.
 
 use axum::extract::Request;
-use zajil_actors::batch::reading::RowBlock;
+use zajil_actors::reading::RowBlock;
 use zajil_lists::{ListOptions, Row, Summary, is_workbook};
 use zajil_model::problem::Problem;
 use zajil_model::time::Mono;

@@ -1,6 +1,6 @@
 //! Parser for uploaded CSV and JSON lists.
 
-use zajil_actors::batch::reading::list_problem;
+use zajil_actors::reading::list_problem;
 use zajil_lists::{ListError, ListOptions, ListReader, Row, Summary};
 
 use crate::edge::error::ApiError;

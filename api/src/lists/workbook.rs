@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 
 use tokio::sync::mpsc;
-use zajil_actors::batch::reading::RowBlock;
-use zajil_actors::batch::reading::list_problem;
+use zajil_actors::reading::RowBlock;
+use zajil_actors::reading::list_problem;
 use zajil_lists::{ListError, ListOptions, Row, Summary};
 use zajil_tasks::Task;
 

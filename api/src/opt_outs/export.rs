@@ -1,10 +1,10 @@
 //! Route that downloads opt-outs as CSV, and the reading of its columns in an import.
 
 use futures_util::stream;
-use zajil_actors::batch::reading::OPT_OUT_SCOPE as SCOPE;
-use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::PageRequest;
 use zajil_actors::opt_outs::{CONTACT_IMPORT, Suppression};
+use zajil_actors::reading::OPT_OUT_SCOPE as SCOPE;
+use zajil_actors::reading::{NewRow, RowErrors};
 use zajil_contract::opt_outs::{ExportSuppressions, MAX_REASON};
 use zajil_contract::route::File;
 use zajil_contract::time::{self, ApiTime};

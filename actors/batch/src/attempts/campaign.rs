@@ -15,8 +15,8 @@ use zajil_tasks::boxed;
 use super::RELATIVES;
 use crate::list_order::row_of;
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, store};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// A batch with its first batch and all attempts of that, as seen from the rows of this batch.

@@ -23,8 +23,8 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::reminders::OtherReminders;
 use super::{Campaign, earlier};
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, store};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Serves one group of rows, for which it reads each batch once.

@@ -16,8 +16,8 @@ use zajil_tasks::boxed;
 
 use super::Campaign;
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
 use crate::{Batches, rate};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than

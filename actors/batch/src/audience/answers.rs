@@ -7,9 +7,8 @@ use zajil_model::id::AccountId;
 
 use super::BatchSource;
 use crate::Batches;
-use crate::row_conversion::NewRow;
-use crate::source::UploadRow;
 use crate::types::BatchError;
+use zajil_actors_reading::{NewRow, UploadRow};
 
 impl BatchSource<'_> {
     /// If the earlier batch is itself a follow-up of a batch to contacts, its rows have the column of

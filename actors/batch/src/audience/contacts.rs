@@ -13,9 +13,7 @@ use zajil_storage::StoreError;
 
 use super::copied;
 use crate::Batches;
-use crate::row_conversion::NewRow;
-use crate::source::UploadRow;
-use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
+use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, UploadRow};
 
 /// Decides whether a contact is in the filter. It also gets the names of all columns.
 pub type ContactTest<'a> = dyn FnMut(&Contact, &[String]) -> bool + Send + 'a;

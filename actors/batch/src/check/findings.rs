@@ -14,7 +14,8 @@ use super::Check;
 use crate::people::Person;
 use crate::turn::RowJudge;
 use crate::types::BatchError;
-use crate::upload::{BLOCK_ROWS, Uploader};
+use crate::upload::Uploader;
+use zajil_actors_reading::BLOCK_ROWS;
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {

@@ -9,11 +9,10 @@ use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::rows::explained;
 use crate::Batches;
-use crate::reading::RowReader;
 use crate::retry::RetryRequest;
-use crate::source::UploadRow;
 use crate::types::BatchError;
 use crate::upload::{UploadReport, Uploader};
+use zajil_actors_reading::{RowReader, UploadRow};
 use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Blocks that are read and wait to be stored. One is enough to keep both tasks busy.

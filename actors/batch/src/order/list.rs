@@ -10,8 +10,8 @@ use zajil_storage::StoreError;
 
 use super::copy::{Blocks, ReadRows};
 use crate::Batches;
-use crate::reading::{ListOrigin, RowBlock, RowReader, list_problem};
 use crate::types::BatchError;
+use zajil_actors_reading::{ListOrigin, RowBlock, RowReader, list_problem};
 use zajil_model::batch::BatchRecord;
 
 /// Maximum number of stored lists that a node reads at a time. Each is in memory as a whole, with up

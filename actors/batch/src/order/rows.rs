@@ -9,9 +9,8 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::audience::AudienceReader;
-use crate::reading::RowReader;
-use crate::source::UploadRow;
 use crate::types::BatchError;
+use zajil_actors_reading::{RowReader, UploadRow};
 use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Previews and copies both read their rows with this.

@@ -24,11 +24,11 @@ use crate::cells::{CellReader, Cells};
 use crate::left_out::{LeftOutRow, LeftOutRows};
 use crate::list_order::{Cursor, ListOrder, row_of};
 use crate::refused::RefusedRow;
-use crate::row_conversion::{NewRow, RowErrors};
-use crate::source::{RowSource, UploadRow};
 use crate::types::BatchError;
-use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
-use crate::wording::{Filler, Wording};
+use zajil_actors_reading::wording::Filler;
+use zajil_actors_reading::{
+    BLOCK_BYTES, BLOCK_ROWS, NewRow, RowErrors, RowSource, UploadRow, Wording,
+};
 use zajil_model::batch::BatchRecord;
 
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use zajil_model::contacts::column::are_same;
 use zajil_model::message::template::ColumnUse;
 
 use crate::cells::Cells;
-use crate::wording::Wording;
+use zajil_actors_reading::Wording;
 
 /// The columns that fill a placeholder without a default.
 #[derive(Debug, Default)]

@@ -19,7 +19,7 @@ use super::RowJudge;
 use crate::attempts::Campaign;
 use crate::people::Person;
 use crate::types::BatchError;
-use crate::upload::BLOCK_ROWS;
+use zajil_actors_reading::BLOCK_ROWS;
 
 /// How many of a person's newest messages an automatic retry reads. It comes about a day after its
 /// row, and even a long conversation has fewer messages in that time.

@@ -7,7 +7,7 @@ use zajil_model::contacts::column::Uncompared;
 use zajil_model::problem::{self, Problem};
 
 use super::UploadProgress;
-use crate::reading::RowReader;
+use zajil_actors_reading::RowReader;
 use zajil_model::batch::Progress;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -6,10 +6,11 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::people::address::Address;
 use zajil_storage::{RowKey, StoreError};
 
-use super::{BLOCK_ROWS, LocalUpload};
+use super::LocalUpload;
 use crate::people::TakenRows;
 use crate::store;
 use crate::types::BatchError;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{Duplicates, Progress};
 
 /// Number of recipients that are read at a time to detect duplicates.

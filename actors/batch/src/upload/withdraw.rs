@@ -8,12 +8,13 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::refusal::Reason;
 
+use super::LocalUpload;
 use super::resume::RECIPIENT_PAGE_SIZE;
-use super::{BLOCK_ROWS, LocalUpload};
 use crate::declined::DeclinedRow;
 use crate::list_order::row_of;
 use crate::people::Person;
 use crate::types::BatchError;
+use zajil_actors_reading::BLOCK_ROWS;
 
 /// The messages of a batch by their person, about 60 bytes each. They are read only when a row says
 /// no, and each only once.

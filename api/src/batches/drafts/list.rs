@@ -8,8 +8,8 @@ use axum::extract::Request;
 use futures_util::TryStreamExt as _;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue};
-use zajil_actors::batch::reading::ListOrigin;
 use zajil_actors::drafts::{DraftId, DraftRecord, KeptList};
+use zajil_actors::reading::ListOrigin;
 use zajil_contract::batches::drafts::{
     AddDraftRows, Draft, DraftColumns, GetDraftColumns, TargetBatch, UploadDraftList,
 };

@@ -9,8 +9,8 @@ use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
 
-use super::RowReader;
-use crate::source::RowSource;
+use crate::RowSource;
+use crate::rows::RowReader;
 
 /// What an import of contacts learns from its rows, also from those that it does not take.
 #[derive(Debug)]

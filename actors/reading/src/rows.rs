@@ -17,12 +17,9 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::reports::link_token::{self, PLACEHOLDER};
 use zajil_model::time::Timestamp;
 
-use super::columns::{Columns, note_name};
-use super::recipient;
-use super::tally::Tally;
-use crate::row_conversion::{NewRow, RowErrors};
-use crate::source::{RowSource, UploadRow};
-use crate::wording::Wording;
+use crate::columns::{Columns, note_name};
+use crate::tally::Tally;
+use crate::{NewRow, RowErrors, RowSource, UploadRow, Wording, recipient};
 use zajil_model::batch::BatchText;
 
 mod consent;

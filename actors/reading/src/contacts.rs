@@ -7,8 +7,7 @@ use zajil_model::contacts::column::{
 use zajil_model::contacts::{NewContact, group_column};
 use zajil_model::problem::{self, Problem};
 
-use super::{CONTACT_GROUPS, note_name};
-use crate::row_conversion::{NewRow, RowErrors};
+use crate::{CONTACT_GROUPS, NewRow, RowErrors, note_name};
 
 mod cells;
 mod layout;

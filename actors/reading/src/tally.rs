@@ -8,8 +8,8 @@ use zajil_model::contacts::column::consent::{Judgement, Reason, RowDecision, Wan
 use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
 
-use super::columns::note_name;
-use super::survey::{Survey, SurveyedColumn};
+use crate::columns::note_name;
+use crate::survey::{Survey, SurveyedColumn};
 
 /// Number of people whom a request remembers for its warning about `only`: about 5 MB.
 const MAX_PEOPLE: usize = 200_000;

@@ -2,7 +2,12 @@
 
 use zajil_lists::Row;
 
-use crate::upload::{BLOCK_BYTES, BLOCK_ROWS};
+/// Maximum number of rows in a block, which is stored as a whole.
+pub const BLOCK_ROWS: usize = 1_000;
+
+/// Size in bytes at which a block is full: [`BLOCK_ROWS`] rows of 4 KiB, and a quarter of the limit
+/// of an append. Without it, a block of the longest rows would take 128 MiB.
+pub const BLOCK_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default)]
 pub struct RowBlock {

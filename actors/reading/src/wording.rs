@@ -8,14 +8,14 @@ use zajil_model::message::Payload;
 use zajil_model::message::template::{RenderError, Template};
 use zajil_model::reports::link_token::PLACEHOLDER;
 
-use crate::row_conversion::{RowErrors, fault};
+use crate::{RowErrors, fault};
 use zajil_model::batch::{BatchText, ChosenTemplate};
 
 mod filler;
 mod translations;
 
-pub(super) use filler::{Filler, bind};
-pub(super) use translations::LANGUAGE_FIELD;
+pub use filler::{Filler, bind};
+pub use translations::LANGUAGE_FIELD;
 use translations::Translations;
 
 /// Values by the names of their columns.
@@ -114,13 +114,13 @@ impl Wording {
         Ok(payload)
     }
 
-    pub(crate) fn names(&self, variable: &str) -> bool {
+    pub fn names(&self, variable: &str) -> bool {
         let mut names = self.templates().flat_map(Template::variables);
         names.any(|name| are_same(name, variable))
     }
 
     /// Name of the request field that contains the text or template.
-    pub(super) const fn field(&self) -> &'static str {
+    pub const fn field(&self) -> &'static str {
         match self {
             Self::Text(_) => "content",
             Self::Channel { .. } | Self::Components { .. } => "channel_template",
@@ -153,7 +153,7 @@ impl Wording {
     }
 
     /// Returns this wording, and those of its translations.
-    pub(super) fn in_each_language(&self) -> impl Iterator<Item = &Self> {
+    pub fn in_each_language(&self) -> impl Iterator<Item = &Self> {
         let others = self.translations().into_iter();
         std::iter::once(self).chain(others.flat_map(Translations::wordings))
     }

@@ -6,9 +6,13 @@ mod columns;
 pub mod contacts;
 mod recipient;
 mod rows;
+mod source;
 mod survey;
 mod tally;
+pub mod wording;
 
-pub use block::RowBlock;
+pub use block::{BLOCK_BYTES, BLOCK_ROWS, RowBlock};
 pub use columns::{CONTACT_GROUPS, OPT_OUT_SCOPE, cells, note_name};
 pub use rows::{ImportedConsent, ListOrigin, RowReader, list_problem};
+pub use source::{NewRow, RowErrors, RowSource, UploadRow, fault};
+pub use wording::Wording;

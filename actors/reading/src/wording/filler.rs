@@ -12,13 +12,13 @@ use zajil_model::message::{Payload, TemplateMessage};
 use zajil_model::problem::{self, Problem};
 use zajil_model::reports::link_token::{PLACEHOLDER, STAND_IN};
 
-use super::{Values, Wording};
-use crate::row_conversion::{RowErrors, fault};
+use crate::wording::Values;
+use crate::{RowErrors, Wording, fault};
 
 /// Remembers which columns fill the placeholders. The rows of a file have the same columns, so
 /// these are looked up only once.
 #[derive(Debug)]
-pub(crate) struct Filler<'w> {
+pub struct Filler<'w> {
     wording: &'w Wording,
     /// Default values, which a row can override.
     batch: &'w Values,
@@ -28,13 +28,13 @@ pub(crate) struct Filler<'w> {
     bound: BTreeMap<usize, Result<Vec<BoundTemplate>, BindError>>,
     language_column: Option<usize>,
     /// The language cell of the last row, if it has chosen no translation.
-    pub(crate) unmatched_language: Option<String>,
+    pub unmatched_language: Option<String>,
     /// Whether the message of the last row has the stand-in for a token.
-    pub(crate) has_token: bool,
+    pub has_token: bool,
 }
 
 impl<'w> Filler<'w> {
-    pub(crate) const fn new(wording: &'w Wording, batch: &'w Values) -> Self {
+    pub const fn new(wording: &'w Wording, batch: &'w Values) -> Self {
         Self {
             wording,
             batch,
@@ -50,7 +50,7 @@ impl<'w> Filler<'w> {
     ///
     /// # Errors
     /// Missing or too long values, by field.
-    pub(crate) fn payload(&mut self, row: &Values) -> Result<Payload, RowErrors> {
+    pub fn payload(&mut self, row: &Values) -> Result<Payload, RowErrors> {
         let names = || row.iter().map(|(name, _)| name);
         if !self.columns.iter().eq(names()) {
             self.columns = names().cloned().collect();
@@ -101,7 +101,7 @@ impl<'w> Filler<'w> {
 ///
 /// # Errors
 /// A placeholder matches no column, or several.
-pub(crate) fn bind(
+pub fn bind(
     wording: &Wording,
     columns: &[&str],
     defaults: &[&str],

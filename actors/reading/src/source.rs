@@ -1,4 +1,4 @@
-//! Original text of uploaded rows, stored for refused ones so that users can correct and upload
+//! The rows that are read. Refused ones keep their original text, so that users can correct and upload
 //! them again.
 
 use serde::{Deserialize, Serialize};
@@ -7,9 +7,8 @@ use zajil_model::batch::audience::SourceKind;
 use zajil_model::id::MessageId;
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
-
-use crate::row_conversion::{NewRow, RowErrors};
 
 /// Maximum size of a stored refused row, including the names of its columns. Up to 1,000 uploaded
 /// rows are stored with one append. If all are refused, they take 4 MiB, a quarter of the limit of
@@ -21,6 +20,21 @@ const CONTENT: &str = "content";
 
 /// Replaces the recipient of a refused row if the row's own text is too long to be stored.
 const LONG_ROW: &str = "text too long: copy this row from your list";
+
+/// An uploaded row that could be parsed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NewRow {
+    pub recipient: Address,
+    /// Values of the placeholders.
+    pub variables: Vec<(String, String)>,
+    /// Text that replaces the text of the batch. Its placeholders are not filled.
+    pub content: Option<String>,
+    /// The client's reference for the message.
+    pub client_ref: Option<String>,
+}
+
+/// Why a row is refused. Each problem has its field.
+pub type RowErrors = Vec<Problem>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UploadRow {
@@ -59,6 +73,10 @@ pub struct RowSource {
     pub copied_from: Option<SourceKind>,
 }
 
+pub fn fault(field: &str, problem: Problem) -> RowErrors {
+    vec![problem.at(field)]
+}
+
 impl From<Result<NewRow, RowErrors>> for UploadRow {
     fn from(row: Result<NewRow, RowErrors>) -> Self {
         Self {
@@ -70,7 +88,7 @@ impl From<Result<NewRow, RowErrors>> for UploadRow {
 
 impl UploadRow {
     /// Stands for a contact that is not in the filter. It is counted, but nothing of it is stored.
-    pub(super) fn blank() -> Self {
+    pub fn blank() -> Self {
         let source = RowSource {
             left_out: Some((LeftOut::NotInFilter, None)),
             copied_from: Some(SourceKind::Group),
@@ -84,20 +102,20 @@ impl UploadRow {
 }
 
 impl RowSource {
-    pub(super) const fn is_from_audience(&self) -> bool {
+    pub const fn is_from_audience(&self) -> bool {
         self.copied_from.is_some() || self.copy_of.is_some()
     }
 
-    pub(super) const fn is_from_group(&self) -> bool {
+    pub const fn is_from_group(&self) -> bool {
         matches!(self.copied_from, Some(SourceKind::Group)) && self.copy_of.is_none()
     }
 
-    pub(super) const fn is_blank(&self) -> bool {
+    pub const fn is_blank(&self) -> bool {
         self.is_from_group() && matches!(self.left_out, Some((_, None)))
     }
 
     /// Adds the cells of a row that could be parsed, but is refused.
-    pub(super) fn with_cells_of(mut self, row: &NewRow) -> Self {
+    pub fn with_cells_of(mut self, row: &NewRow) -> Self {
         let fields = [
             (RECIPIENT, Some(row.recipient.to_string())),
             (CONTENT, row.content.clone()),
@@ -111,7 +129,7 @@ impl RowSource {
     }
 
     /// Removes cells that exceed the limit for storage.
-    pub(super) fn bounded(mut self) -> Self {
+    pub fn bounded(mut self) -> Self {
         self.says_no = None;
         let has_content = |source: &Self| source.fields.iter().any(|(name, _)| name == CONTENT);
         let had_content = has_content(&self);

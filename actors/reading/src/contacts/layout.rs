@@ -3,7 +3,7 @@
 use zajil_model::contacts::column::{ContactColumn, are_same, is_among, is_consent, is_time_zone};
 use zajil_model::problem::{self, Problem};
 
-use crate::reading::{CONTACT_GROUPS, OPT_OUT_SCOPE, note_name};
+use crate::{CONTACT_GROUPS, OPT_OUT_SCOPE, note_name};
 
 /// The first columns of an export. The other columns of the account follow these.
 pub const EXPORT_COLUMNS: [&str; 4] = ["phone", "name", "label", CONTACT_GROUPS];

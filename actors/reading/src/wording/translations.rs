@@ -3,11 +3,11 @@
 use zajil_model::contacts::column::{are_same, choose_language};
 use zajil_model::problem::Problem;
 
-use super::Wording;
+use crate::Wording;
 use zajil_model::batch::{BatchText, ChosenTemplate};
 
 /// The field of all errors about the languages of rows.
-pub(crate) const LANGUAGE_FIELD: &str = "channel_template.language_column";
+pub const LANGUAGE_FIELD: &str = "channel_template.language_column";
 
 #[derive(Debug)]
 pub struct Translations {

@@ -6,7 +6,7 @@ use zajil_model::contacts::column::consent::{ANSWERS_COLUMN, AskedColumns, Wante
 use zajil_model::contacts::column::{ColumnValues, Consent, ConsentColumn, Filter, ValueCounts};
 use zajil_model::message::template::ColumnUse;
 
-use super::columns::Column;
+use crate::columns::Column;
 
 /// Has at most [`MAX_COLUMNS`] columns, because each JSON row can have new ones.
 #[derive(Debug, Default)]

@@ -3,8 +3,8 @@
 use zajil_lists::RowContent;
 use zajil_model::contacts::Contact;
 
-use super::{RowReader, cells};
-use crate::source::UploadRow;
+use crate::UploadRow;
+use crate::rows::{RowReader, cells};
 
 impl RowReader {
     /// Applies the filter to a contact before it becomes a row, for which [`Self::check_copy`] does

@@ -11,8 +11,8 @@ use zajil_model::people::phone::Phone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::reports::link_token::PLACEHOLDER;
 
-use super::recipient::CodeCell;
-use crate::wording::Wording;
+use crate::Wording;
+use crate::recipient::CodeCell;
 
 /// The column of an export that has the names of a contact's groups. Other programs use the plain
 /// word `groups` for their own purposes, so an import ignores that one.

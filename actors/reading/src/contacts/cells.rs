@@ -6,7 +6,7 @@ use zajil_model::contacts::column::{DateOrder, LocalDate};
 use zajil_model::people::zone::Zone;
 use zajil_model::problem::{self, Problem};
 
-use super::layout::ListColumn;
+use crate::contacts::layout::ListColumn;
 
 /// Each warning names its first case.
 #[derive(Debug, Default)]

@@ -24,6 +24,7 @@ use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use crate::check::RunningCheck;
+use crate::counts::{settled, unsettled};
 use crate::events::BatchReports;
 use crate::job::BatchJob;
 use crate::order::task::OrderTask;
@@ -31,7 +32,7 @@ use crate::outlook::Outlooks;
 use crate::review::{ReviewTimes, read_review};
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{BatchWatch, Samples};
-use crate::{BatchShared, BatchesInner, rate};
+use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
 use update::PendingUpdate;
 use zajil_model::batch::BatchRecord;
 
@@ -96,7 +97,9 @@ impl Actor for BatchActor {
         // The previous actor may have stored an update without notifying the instances.
         let must_notify = !matches!(state, BatchState::Draft | BatchState::Finished);
         let (now, mut order) = (self.ports.clock.mono(), None);
-        self.follow_order(&mut order);
+        if let Some(batches) = self.batches.upgrade() {
+            Batches(batches).follow_order(&self.shared, &mut order);
+        }
         Ok(BatchActorState {
             stored,
             busy: false,
@@ -165,8 +168,9 @@ impl BatchActor {
         if state.busy || state.counting {
             return;
         }
-        self.follow_check(myself, &mut state.check);
-        self.follow_order(&mut state.order);
+        let Some(batches) = self.follow_tasks(myself, state) else {
+            return;
+        };
         let record = self.shared.record();
         let (now, mono) = (self.ports.clock.now(), self.ports.clock.mono());
         let life = record.life();
@@ -185,13 +189,30 @@ impl BatchActor {
         match record.work(now) {
             Work::TimeOut => self.begin(myself, state, Event::TimedOut.into(), 0),
             Work::CountRows => self.count(myself, state, record),
-            Work::Retry => self.follow_auto_retry(&mut state.auto_retry),
+            Work::Retry => batches.follow_auto_retry(record, &mut state.auto_retry),
             // A start waits for the read of its template.
             _ if state.reviews.is_reading => {}
             Work::Start => self.begin(myself, state, Event::StartTime.into(), 0),
             Work::Nothing if !is_busy && self.is_idle(mono) => myself.stop(None),
             Work::Nothing | Work::Wait => {}
         }
+    }
+
+    /// Begins the check and the copy that the batch needs. `None` if the node is stopping.
+    fn follow_tasks(
+        &self,
+        myself: &ActorRef<BatchMsg>,
+        state: &mut BatchActorState,
+    ) -> Option<Batches> {
+        let batches = Batches(self.batches.upgrade()?);
+        let handle = BatchHandle {
+            epoch: self.epoch,
+            actor: myself.clone(),
+            shared: Arc::clone(&self.shared),
+        };
+        batches.follow_check(handle, &mut state.check);
+        batches.follow_order(&self.shared, &mut state.order);
+        Some(batches)
     }
 
     fn read_template(&self, myself: &ActorRef<BatchMsg>, record: Arc<BatchRecord>, asks: bool) {
@@ -268,7 +289,7 @@ impl BatchActor {
         self.shared.results.lock().clone_from(&totals.results);
         let (now, accepted_rows) = (self.ports.clock.mono(), self.accepted_rows());
         let record = self.shared.record();
-        let settled = rate::settled(&counts);
+        let settled = settled(&counts);
         self.shared
             .rate
             .lock()
@@ -280,12 +301,12 @@ impl BatchActor {
         let batch = (&*record, self.ports.directory.channels());
         let cause = state.watch.judge(batch, &totals, &outlooks);
         // Without unsettled rows, the batch is about to end, or has nothing to lose.
-        if rate::unsettled(&counts) > 0
+        if unsettled(&counts) > 0
             && let Some(write) = state.watch.checkpoint(&record, self.ports.clock.now(), now)
         {
             self.write_samples(write);
         }
-        if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life().sealed {
+        if complete && unsettled(&counts) == 0 && !state.busy && record.life().sealed {
             self.begin(myself, state, Event::Settled.into(), 0);
         } else if cause.is_some() {
             state.must_pause = cause;

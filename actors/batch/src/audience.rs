@@ -13,9 +13,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, StoreError};
 
 use crate::attempts::{Campaign, inherits_definition, is_attempt, is_in_audiences};
+use crate::audience::kept_rows::KeptRows;
 use crate::cells::CellReader;
 use crate::list_order::{Cursor, ListOrder};
-use crate::replace::KeptRows;
 use crate::types::BatchError;
 use crate::{Batches, store};
 use contacts::{ContactHeader, ContactTest, GroupSource};
@@ -24,6 +24,8 @@ use zajil_model::batch::BatchRecord;
 
 mod answers;
 pub(super) mod contacts;
+pub(crate) mod excluded;
+pub(crate) mod kept_rows;
 
 /// A person who is in several sources comes several times.
 #[derive(Debug)]

@@ -16,7 +16,7 @@ use zajil_storage::{
 use zajil_tasks::boxed;
 
 use crate::types::BatchError;
-use crate::{Batches, store};
+use crate::{Batches, refused, store};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
@@ -38,7 +38,7 @@ const WHAT: &str = "cells of a list";
 pub const PIECES: TypedTable<(BatchId, u64), u64, Vec<u8>> = TypedTable::plain(
     Table::RefusedRows,
     WHAT,
-    Kept::With(&store::REFUSED.declaration),
+    Kept::With(&refused::REFUSED.declaration),
     Personal::Yes(Export::Includes, OnErasure::Hidden),
 )
 .prefixed("cells");

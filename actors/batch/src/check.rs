@@ -8,7 +8,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use zajil_actors_runtime::retry::{retry, wait_until};
@@ -20,9 +19,8 @@ use zajil_model::time::Timestamp;
 use zajil_model::time::backoff::Backoff;
 use zajil_tasks::AbortOnDrop;
 
-use crate::actor::{BatchActor, BatchMsg};
 use crate::types::{BatchError, BatchView};
-use crate::{BatchShared, Batches};
+use crate::{BatchHandle, BatchShared, Batches};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 
@@ -67,8 +65,7 @@ owner_request!(
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<(), BatchError> {
         let open = batches.find(self.account, self.id).await?;
-        let job = BatchMsg::Command(Event::EndWait(self.seen).into());
-        open.actor.send_message(job).ok();
+        open.offer(Event::EndWait(self.seen).into());
         Ok(())
     }
 );
@@ -106,37 +103,25 @@ impl Batches {
             .ok();
         self.view(shared).await
     }
-}
 
-impl BatchActor {
     /// Begins the check that the batch needs now, and ends any other.
-    pub(super) fn follow_check(
-        &self,
-        myself: &ActorRef<BatchMsg>,
-        running: &mut Option<RunningCheck>,
-    ) {
-        let record = self.shared.record();
+    pub(super) fn follow_check(&self, batch: BatchHandle, running: &mut Option<RunningCheck>) {
+        let record = batch.shared.record();
         let (revision, is_needed) = (record.life().revision, record.awaits_check());
         running
             .take_if(|check| !is_needed || check.revision != revision || check.task.is_finished());
-        if is_needed
-            && running.is_none()
-            && let Some(batches) = self.batches.upgrade()
-        {
-            *self.shared.check.lock() = CheckProgress::default();
+        if is_needed && running.is_none() {
+            *batch.shared.check.lock() = CheckProgress::default();
             let check = Check {
-                batches: Batches(batches),
-                epoch: self.epoch,
-                shared: Arc::clone(&self.shared),
+                batches: self.clone(),
+                epoch: batch.epoch,
+                shared: Arc::clone(&batch.shared),
                 record,
             };
-            let myself = myself.clone();
-            let task = AbortOnDrop::new(self.ports.tracker.spawn(async move {
+            let task = AbortOnDrop::new(self.0.ports.tracker.spawn(async move {
                 let checked = retry(AFTER_FAILURE, || Box::pin(check.attempt())).await;
-                // Ignore an error: if the actor has stopped, the next one checks again.
-                myself
-                    .send_message(BatchMsg::Command(Event::Checked(checked).into()))
-                    .ok();
+                // If the actor has stopped, the next one checks again.
+                batch.offer(Event::Checked(checked).into());
             }));
             *running = Some(RunningCheck { revision, task });
         }

@@ -12,7 +12,6 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError};
 use zajil_tasks::boxed;
 
-use crate::actor::BatchMsg;
 use crate::job::BatchJob;
 use crate::types::{BatchError, BatchUpdate};
 use crate::{Batches, store};
@@ -204,12 +203,12 @@ impl Batches {
                 continue;
             }
             let (reply, response) = oneshot::channel();
-            let command = BatchMsg::Command(BatchJob {
+            let job = BatchJob {
                 event: event.clone(),
                 other_rows: other_rows.clone(),
                 reply: Some(reply),
-            });
-            if handle.actor.send_message(command).is_err() {
+            };
+            if !handle.offer(job) {
                 open_batches.wait_ended(id, &handle.actor).await;
                 continue;
             }

@@ -13,9 +13,10 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::counts::unsettled;
 use crate::outlook::{Outlooks, read_senders};
 use crate::types::BatchError;
-use crate::{Batches, rate};
 use zajil_model::batch::BatchRecord;
 
 impl Batches {
@@ -46,7 +47,7 @@ impl Batches {
             {
                 let rows = match rows {
                     Some(rows) => rows,
-                    None => rate::unsettled(&self.counts(record).await?),
+                    None => unsettled(&self.counts(record).await?),
                 };
                 let now = ports.clock.now();
                 let shares_limit = |other: &BatchRecord, sender: &Instance| {
@@ -91,7 +92,7 @@ impl Batches {
         }
         let rows = match rows {
             Some(rows) => rows,
-            None => rate::unsettled(&self.counts(record).await?),
+            None => unsettled(&self.counts(record).await?),
         };
         let now = ports.clock.now();
         let (rows, start) = (rows.div_ceil(shares), record.sends_from(now));
@@ -132,7 +133,7 @@ impl Batches {
                     .of(*id)
                     .is_some_and(|(sender, _)| competes(&other, sender))
             });
-            let rows = parts.map(|(_, counts)| rate::unsettled(counts)).sum();
+            let rows = parts.map(|(_, counts)| unsettled(counts)).sum();
             (other.sends_from(now), rows)
         });
         Ok(others.collect())

@@ -14,7 +14,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, Totals, WriteResult};
 use zajil_tasks::boxed;
 
-use crate::rate;
+use crate::counts::{settled, unsettled};
 use zajil_model::batch::BatchRecord;
 
 /// Minimum interval between two events about the progress of a batch.
@@ -130,9 +130,9 @@ impl BatchReports {
     /// Waits until no row is left, because a large batch needs seconds to settle its expired rows.
     fn log_expiry(&mut self, record: &BatchRecord, counts: &StatusCounts) {
         let expired = counts[Status::Expired as usize];
-        if expired > 0 && rate::unsettled(counts) == 0 && !self.has_logged_expiry {
+        if expired > 0 && unsettled(counts) == 0 && !self.has_logged_expiry {
             self.has_logged_expiry = true;
-            let (account, batch, messages) = (record.account, record.id, rate::settled(counts));
+            let (account, batch, messages) = (record.account, record.id, settled(counts));
             tracing::warn!(%account, %batch, expired, messages, "messages of a campaign have expired unsent");
         }
     }

@@ -18,10 +18,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::counts::unsettled;
 use crate::outlook::{Outlooks, read_senders, with_held_languages};
 use crate::types::{BatchError, BatchPorts};
 use crate::zones::UnsettledZones;
-use crate::{Batches, rate};
 use zajil_model::batch::BatchRecord;
 
 pub(super) mod latest;
@@ -75,16 +76,12 @@ impl Prospects {
         if !has_forecast(record) {
             let is_lost = expires_in_own_pause(record);
             return Forecast {
-                expiring: if is_lost {
-                    rate::unsettled(&totals.all)
-                } else {
-                    0
-                },
+                expiring: if is_lost { unsettled(&totals.all) } else { 0 },
                 ..Forecast::default()
             };
         }
         let mut neighbours = Vec::new();
-        if rate::unsettled(&totals.all) > 0 {
+        if unsettled(&totals.all) > 0 {
             let known = self.shared.iter().filter(|(_, usage)| usage.is_some());
             let businesses = Vec::from_iter(known.map(|(business, _)| *business));
             let read = batches.neighbours(record, &businesses, Lifetime::SETTINGS);
@@ -114,7 +111,7 @@ impl Prospects {
                 UnsettledZones::new(record, totals, record.sends_from(now)),
             );
             for (id, counts) in &totals.by_instance {
-                let rows = rate::unsettled(counts);
+                let rows = unsettled(counts);
                 let Some(sender @ (instance, outlook)) = outlooks.of(*id).filter(|_| rows > 0)
                 else {
                     all.ends_at.take_if(|_| is_own && rows > 0);

@@ -11,10 +11,11 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use crate::counts::settled;
 use crate::forecast::Prospects;
 use crate::types::{BatchError, BatchFailure, BatchView};
 use crate::zones::UnsettledZones;
-use crate::{BatchShared, Batches, rate};
+use crate::{BatchShared, Batches};
 
 owner_request!(
     /// Asks the owner of a batch for its current view.
@@ -54,7 +55,7 @@ impl Batches {
         let rate = {
             let mut meter = shared.rate.lock();
             let state = record.life().state;
-            meter.note(state, now, rate::settled(&totals.all));
+            meter.note(state, now, settled(&totals.all));
             if state == BatchState::Running {
                 meter.rate(now)
             } else {

@@ -26,11 +26,11 @@ use check::MAX_CONCURRENT_CHECKS;
 use declined::DeclinedRow;
 use forecast::latest::LatestForecast;
 use forecast::neighbours::NeighbourCache;
+use job::BatchJob;
 use kind::{BatchKind, LoadedBatch};
 use order::list::MAX_CONCURRENT_LISTS;
 use order::wait::OrderStatus;
 use rate::RateMeter;
-use replace::KeptRows;
 use upload::UploadCache;
 
 mod actor;
@@ -42,6 +42,7 @@ pub mod check;
 mod chunks;
 pub mod command;
 pub mod copy;
+mod counts;
 mod create;
 mod daily_limit;
 mod declined;
@@ -81,6 +82,7 @@ pub mod review;
 mod row_conversion;
 mod row_lookup;
 mod row_notes;
+mod row_zone;
 mod shown_columns;
 pub mod store;
 pub mod totals;
@@ -162,6 +164,13 @@ struct BatchHandle {
     epoch: Epoch,
     actor: ActorRef<BatchMsg>,
     shared: Arc<BatchShared>,
+}
+
+impl BatchHandle {
+    /// Returns whether the actor has got the job, which it has not if it has stopped.
+    fn offer(&self, job: BatchJob) -> bool {
+        self.actor.send_message(BatchMsg::Command(job)).is_ok()
+    }
 }
 
 /// State that the actor of a batch shares with its upload and its readers.

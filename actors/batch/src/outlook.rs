@@ -13,7 +13,7 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
-use crate::rate;
+use crate::counts::unsettled;
 use crate::types::{BatchError, BatchPorts, PartWait};
 use crate::zones::UnsettledZones;
 use zajil_model::batch::BatchRecord;
@@ -113,7 +113,7 @@ impl Outlooks {
                     .filter(|usage| until == Some(usage.frees.0))
                     .map(|usage| usage.limit),
                 instance: *instance,
-                rows: rate::unsettled(counts) - apart.iter().map(|part| part.rows).sum::<u64>(),
+                rows: unsettled(counts) - apart.iter().map(|part| part.rows).sum::<u64>(),
                 language: None,
                 faults: outlook
                     .map(|outlook| outlook.faults.clone())
@@ -185,7 +185,7 @@ fn wait_of(
         };
         return explain(&unreachable, &MessageFacts::default());
     };
-    let are_all_submitted = rate::unsettled(counts) == counts[Status::Processing as usize];
+    let are_all_submitted = unsettled(counts) == counts[Status::Processing as usize];
     if let Some(until) = outlook.reports_until.filter(|_| are_all_submitted) {
         return wait_at(record, Position::AwaitsReport(until));
     }

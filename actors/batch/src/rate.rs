@@ -4,27 +4,13 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use zajil_model::batch::BatchState;
-use zajil_model::message::lifecycle::Status;
 use zajil_model::time::Mono;
-use zajil_storage::StatusCounts;
 
 /// Period over which the rate is measured.
 const RATE_PERIOD: Duration = Duration::from_secs(60);
 
 /// Minimum time between two samples. More samples would not improve the result.
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
-
-pub(super) fn settled(counts: &StatusCounts) -> u64 {
-    counts.iter().sum::<u64>() - unsettled(counts)
-}
-
-pub(super) fn unsettled(counts: &StatusCounts) -> u64 {
-    let unsettled = [Status::Scheduled, Status::Pending, Status::Processing];
-    unsettled
-        .into_iter()
-        .map(|status| counts[status as usize])
-        .sum()
-}
 
 /// Measures messages per second from occasional samples.
 #[derive(Debug, Default)]

@@ -15,7 +15,7 @@ use zajil_tasks::boxed;
 use crate::declined::DeclinedRow;
 use crate::left_out::LeftOutRow;
 use crate::types::BatchError;
-use crate::{Batches, store};
+use crate::{Batches, refused, store};
 use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
 use zajil_model::batch::{BatchRecord, Progress};
 
@@ -28,7 +28,7 @@ const PAGE_ROWS: u64 = 10_000;
 pub const RECEIPTS: TypedTable<(BatchId, u64), u64, Receipt> = TypedTable::new(
     Table::RefusedRows,
     "receipt of uploaded rows",
-    Kept::With(&store::REFUSED.declaration),
+    Kept::With(&refused::REFUSED.declaration),
     Personal::Yes(Export::Includes, OnErasure::Hidden),
 )
 .prefixed("receipts");

@@ -12,10 +12,21 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::earlier::StoredRefusedRow;
-use crate::store::{self, BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
+use crate::store::{self, BATCHES, Further, PROGRESS};
 use crate::types::BatchError;
 use zajil_actors_reading::{RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
+
+/// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
+pub(super) const REFUSED_TOGETHER: u64 = 50_000;
+
+/// Refused rows of an upload, by their number.
+pub const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
+    Table::RefusedRows,
+    "refused row",
+    Kept::For(Age::Retention, Sweeper::EachAccount(delete_old_lists)),
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 /// The newest batch of an account whose refused rows and cells are deleted.
 pub const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
@@ -198,7 +209,7 @@ impl Batches {
 
     async fn last_refused_partition(&self, batch: &BatchRecord) -> Result<u64, StoreError> {
         let progress = PROGRESS.row(batch.id, ()).get(self.store()).await?;
-        Ok(store::refused_partition(
+        Ok(refused_partition(
             batch,
             progress.unwrap_or_default().refused,
         ))
@@ -242,6 +253,11 @@ pub(super) fn delete_old_lists(sweep: Sweep<'_>, account: AccountId) -> Swept<'_
         .feature::<Batches>()
         .delete_lists_before(account, sweep.oldest_kept);
     Box::pin(async move { Ok(deleted.await?) })
+}
+
+/// Returns the partition for the refused rows of a block that follows this many others.
+pub(super) fn refused_partition(record: &BatchRecord, earlier: u64) -> u64 {
+    u64::from(record.is_spread) * (earlier / REFUSED_TOGETHER)
 }
 
 /// Whether a refused row names a person.

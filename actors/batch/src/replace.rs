@@ -27,10 +27,6 @@ use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 use zajil_model::batch::machine::PlannedBatch;
 
-mod kept_rows;
-
-pub(super) use kept_rows::KeptRows;
-
 impl Batches {
     /// Returns a batch that is about to be replaced.
     ///

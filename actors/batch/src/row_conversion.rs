@@ -24,10 +24,12 @@ use crate::left_out::LeftOutRow;
 use crate::people::{Person, PersonSet, TakenRows};
 use crate::refused::{RefusedRow, names};
 use crate::row_notes::RowWatch;
+use crate::row_zone::zone_of;
 use crate::types::BatchError;
-use crate::zones::zone_of;
 use zajil_actors_reading::wording::{self, Filler, LANGUAGE_FIELD};
 use zajil_actors_reading::{RowSource, UploadRow, Wording};
+use zajil_actors_records::directory::Directory;
+use zajil_model::batch::Sender;
 use zajil_model::batch::{BatchRecord, Duplicates, Progress};
 
 /// Maximum number of columns that an error names.
@@ -293,6 +295,17 @@ pub(super) fn fill(
         }),
         _ => Err(errors),
     }
+}
+
+pub(super) fn channels(
+    directory: &Directory,
+    record: &BatchRecord,
+) -> FxHashMap<InstanceId, Arc<dyn TransportFactory>> {
+    let channel = |sender: &Sender| {
+        let channel = directory.channels().get(sender.transport)?;
+        Some((sender.instance, Arc::clone(channel)))
+    };
+    record.senders.iter().filter_map(channel).collect()
 }
 
 /// Returns the cohort in which a message waits, unless its channel cannot send it.

@@ -19,7 +19,6 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use crate::refused::RefusedRow;
 use crate::types::BatchPorts;
 use zajil_actors_records::batch_parts::PartRules;
 use zajil_model::batch::{BatchRecord, Progress};
@@ -59,9 +58,6 @@ pub const ACCOUNTS: TypedTable<BatchId, (), AccountId> = TypedTable::plain(
 /// has room for 10,000 batches a day. Every search for work reads all.
 const ACTIVE_LISTS: u64 = 16;
 
-/// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
-pub(super) const REFUSED_TOGETHER: u64 = 50_000;
-
 /// Unfinished batches, and those that plan a retry, by [`active_list`].
 pub const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::plain(
     Table::Meta,
@@ -79,17 +75,6 @@ pub const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> = Typed
     Personal::No,
 )
 .prefixed("filled");
-
-/// Refused rows of an upload, by their number.
-pub const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
-    Table::RefusedRows,
-    "refused row",
-    Kept::For(
-        Age::Retention,
-        Sweeper::EachAccount(super::refused::delete_old_lists),
-    ),
-    Personal::Yes(Export::Includes, OnErasure::Hidden),
-);
 
 /// Number of a partition. The first has the key of a batch whose rows are not spread.
 #[derive(derive_more::Debug)]
@@ -293,11 +278,6 @@ pub async fn part_state(
 pub(super) fn active_row(record: &BatchRecord) -> TypedRow<AccountId> {
     let list = record.is_spread.then(|| active_list(record.account));
     ACTIVE.row(Further(list.unwrap_or(0)), record.id)
-}
-
-/// Returns the partition for the refused rows of a block that follows this many others.
-pub(super) fn refused_partition(record: &BatchRecord, earlier: u64) -> u64 {
-    u64::from(record.is_spread) * (earlier / REFUSED_TOGETHER)
 }
 
 pub fn state_for_part(record: &BatchRecord, instance: InstanceId) -> PartState {

@@ -11,9 +11,10 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{StoreError, Table, Totals};
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::counts::unsettled;
 use crate::store::BATCHES;
 use crate::types::BatchError;
-use crate::{Batches, rate};
 use zajil_model::batch::BatchRecord;
 
 pub const TOTALS: TypedTable<BatchId, (), KeptTotals> = TypedTable::new(
@@ -115,7 +116,7 @@ impl Batches {
             .queries
             .totals(TotalsFilter::of_batch(batch))
             .await?;
-        let is_final = rate::unsettled(&own.all) == 0;
+        let is_final = unsettled(&own.all) == 0;
         let earlier = row.decode(&version).unwrap_or(None);
         let earlier = earlier.map(|kept| kept.own).unwrap_or_default();
         if own == earlier || own.sum() < earlier.sum() {

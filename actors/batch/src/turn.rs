@@ -18,10 +18,9 @@ use zajil_transport::TransportFactory;
 
 use crate::Batches;
 use crate::audience::contacts::ContactHeader;
-use crate::row_conversion::fill;
+use crate::row_conversion::{channels, fill};
+use crate::row_zone::zone_of;
 use crate::types::BatchError;
-use crate::upload::channels;
-use crate::zones::zone_of;
 use gaps::RequiredColumns;
 use history::EarlierPeople;
 use zajil_actors_reading::wording::Filler;

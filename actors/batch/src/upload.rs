@@ -27,13 +27,14 @@ use zajil_model::problem;
 use zajil_storage::{RowKey, StoreError};
 use zajil_transport::TransportFactory;
 
+use crate::audience::excluded::Excluded;
 use crate::copy::{self, CopiedRow};
 use crate::declined::DeclinedRow;
-use crate::people::{Excluded, Person, TakenRows};
+use crate::people::{Person, TakenRows};
 use crate::receipts::Receipt;
 use crate::refusal_counts::RefusalCounts;
 use crate::refused::RefusedRow;
-use crate::row_conversion::{ConvertedRows, RowConverter, check_columns};
+use crate::row_conversion::{ConvertedRows, RowConverter, channels, check_columns};
 use crate::row_notes::{RowNotes, RowWatch};
 use crate::types::{BatchError, BatchPorts};
 use crate::{BatchHandle, BatchShared, Batches, store};
@@ -373,15 +374,4 @@ impl BatchShared {
             expected: self.progress.lock().rows_received,
         }
     }
-}
-
-pub(super) fn channels(
-    directory: &Directory,
-    record: &BatchRecord,
-) -> FxHashMap<InstanceId, Arc<dyn TransportFactory>> {
-    let channel = |sender: &Sender| {
-        let channel = directory.channels().get(sender.transport)?;
-        Some((sender.instance, Arc::clone(channel)))
-    };
-    record.senders.iter().filter_map(channel).collect()
 }

@@ -1,4 +1,4 @@
-//! Finds the time zone of a row, and counts the rows of a batch by zone.
+//! Counts the rows of a batch by zone.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 
-use crate::rate;
+use crate::counts::unsettled;
 use zajil_actors_reading::{NewRow, RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
 
@@ -56,7 +56,7 @@ impl UnsettledZones {
         let mut others: FxHashMap<_, _> = totals
             .by_instance
             .iter()
-            .map(|(id, counts)| (*id, rate::unsettled(counts)))
+            .map(|(id, counts)| (*id, unsettled(counts)))
             .collect();
         for cohort in &totals.cohorts {
             others
@@ -125,38 +125,4 @@ pub(super) fn zone_rows(
     let mut zones: Vec<_> = described.collect();
     zones.sort_by_key(|zone| Reverse(zone.rows));
     zones
-}
-
-/// Only a row of a file is refused for its time zone, because its sender can correct it. The
-/// import of a contact has warned that the phone number decides instead.
-pub(super) fn zone_of(
-    record: &BatchRecord,
-    row: &NewRow,
-    source: &RowSource,
-) -> Result<Option<Zone>, RowErrors> {
-    match written_zone(record, row) {
-        Err(_) if source.is_from_audience() => Ok(row.recipient.phone().and_then(Zone::of)),
-        zone => zone,
-    }
-}
-
-/// A column such as `time_zone` comes before the phone number.
-fn written_zone(record: &BatchRecord, row: &NewRow) -> Result<Option<Zone>, RowErrors> {
-    if !record.has_zones {
-        return Ok(None);
-    }
-    let wrong = |rule: Problem| vec![rule.in_field("time_zone")];
-    let cells = row.variables.iter();
-    let cells = cells.filter(|(name, text)| !text.trim().is_empty() && is_time_zone(name));
-    let mut cells = cells.peekable();
-    if cells.peek().is_none() {
-        return Ok(row.recipient.phone().and_then(Zone::of));
-    }
-    // Exports can have a label such as `Pacific Time` beside the IANA name.
-    let mut zones = cells.filter_map(|(_, text)| Zone::named(text));
-    let zone = zones.next().ok_or_else(|| wrong(problem::unknown_zone()))?;
-    match zones.find(|other| *other != zone) {
-        Some(other) => Err(wrong(problem::two_zones(zone, other))),
-        None => Ok(Some(zone)),
-    }
 }

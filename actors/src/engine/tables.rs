@@ -132,7 +132,7 @@ const RECORDS: &[(Declaration, Owner)] = &[
     (batch::receipts::RECEIPTS.declaration, InPartition),
     (batch::store::ACCOUNTS.declaration, InValue),
     (batch::store::PARTS.declaration, InPartition),
-    (batch::store::REFUSED.declaration, InPartition),
+    (batch::refused::REFUSED.declaration, InPartition),
     (batch::totals::TOTALS.declaration, InPartition),
     (reports::kept::BLOCKS.declaration, BILLING),
     (reports::kept::DATED_BLOCKS.declaration, BILLING),

@@ -15,8 +15,9 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord,
 use zajil_tasks::boxed;
 
 use super::Campaign;
+use crate::Batches;
+use crate::counts::unsettled;
 use crate::types::BatchError;
-use crate::{Batches, rate};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
@@ -183,8 +184,7 @@ impl Batches {
         }
         let TotalsCache(cache) = &self.0.retried_totals;
         let pause = PAUSE_PER_ROW.mul_f64(rows as f64);
-        let is_settled =
-            |parts: &[Totals]| parts.iter().all(|part| rate::unsettled(&part.all) == 0);
+        let is_settled = |parts: &[Totals]| parts.iter().all(|part| unsettled(&part.all) == 0);
         // Whoever has followed a retry to its end gets the final figures without a pause.
         if let Some(last) = cache.get(&retried.first.id)
             && is_settled(&last.parts) == is_settled(&parts)

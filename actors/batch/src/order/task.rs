@@ -9,7 +9,6 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::backoff::Backoff;
 use zajil_tasks::AbortOnDrop;
 
-use crate::actor::BatchActor;
 use crate::types::BatchError;
 use crate::{BatchShared, Batches};
 use zajil_model::batch::BatchRecord;
@@ -35,23 +34,20 @@ struct Worker {
     shared: Arc<BatchShared>,
 }
 
-impl BatchActor {
+impl Batches {
     /// Begins the task that the batch needs. A copy is not aborted when its batch is cancelled,
     /// because the cancel must cover the block that is being stored.
-    pub(crate) fn follow_order(&self, running: &mut Option<OrderTask>) {
-        let record = self.shared.record();
+    pub(crate) fn follow_order(&self, shared: &Arc<BatchShared>, running: &mut Option<OrderTask>) {
+        let record = shared.record();
         let adopts = record.open_order().is_none();
         running.take_if(|old| old.task.is_finished() || (old.adopts && !adopts));
         let has_work = record.life().doubt.is_none() && (!adopts || record.lacks_order());
-        if has_work
-            && running.is_none()
-            && let Some(batches) = self.batches.upgrade()
-        {
+        if has_work && running.is_none() {
             let worker = Worker {
-                batches: Batches(batches),
-                shared: Arc::clone(&self.shared),
+                batches: self.clone(),
+                shared: Arc::clone(shared),
             };
-            let task = AbortOnDrop::new(self.ports.tracker.spawn(async move {
+            let task = AbortOnDrop::new(self.0.ports.tracker.spawn(async move {
                 if adopts {
                     Box::pin(worker.adopt()).await;
                 } else {

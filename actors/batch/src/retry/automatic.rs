@@ -5,6 +5,7 @@
 //! of the plan and the new retry in one write, so neither a crash nor a cancel can come between
 //! them. The retry has an [order](crate::order), which copies its rows and starts it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::batch::auto_retry::{AutoRetry, DeclinedWaits};
@@ -18,7 +19,6 @@ use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::{RetryRequest, not_after};
 use crate::Batches;
-use crate::actor::BatchActor;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
@@ -39,19 +39,22 @@ struct Choice {
     created: Option<(BatchId, Vec<RowWrite>)>,
 }
 
-impl BatchActor {
+impl Batches {
     /// Begins an attempt if the planned retry is due, and no attempt is running.
-    pub(crate) fn follow_auto_retry(&self, running: &mut Option<AbortOnDrop<()>>) {
+    pub(crate) fn follow_auto_retry(
+        &self,
+        record: Arc<BatchRecord>,
+        running: &mut Option<AbortOnDrop<()>>,
+    ) {
         running.take_if(|task| task.is_finished());
-        let (record, now) = (self.shared.record(), self.ports.clock.now());
+        let now = self.0.ports.clock.now();
         if let Some(planned_at) = record.retry_planned_at().filter(|at| *at <= now)
             && running.is_none()
             // A carry-over may still bring the retry, or the outcomes of its rows.
-            && !self.ports.instances.is_sending_held()
-            && let Some(batches) = self.batches.upgrade()
+            && !self.0.ports.instances.is_sending_held()
         {
-            let batches = Batches(batches);
-            *running = Some(AbortOnDrop::new(self.ports.tracker.spawn(async move {
+            let batches = self.clone();
+            *running = Some(AbortOnDrop::new(self.0.ports.tracker.spawn(async move {
                 if let Err(error) = batches.attempt_auto_retry(&record, planned_at).await {
                     tracing::warn!(batch = %record.id, %error, "cannot make the planned retry of a campaign; retrying");
                     tokio::time::sleep(AFTER_FAILURE).await;
@@ -59,9 +62,7 @@ impl BatchActor {
             })));
         }
     }
-}
 
-impl Batches {
     #[boxed]
     async fn attempt_auto_retry(
         &self,

@@ -8,8 +8,8 @@ use zajil_storage::{RowKey, StoreError};
 
 use super::LocalUpload;
 use crate::people::TakenRows;
-use crate::store;
 use crate::types::BatchError;
+use crate::{refused, store};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{Duplicates, Progress};
 
@@ -69,8 +69,8 @@ impl LocalUpload {
         &self,
         progress: Progress,
     ) -> Result<BTreeMap<u64, RowKey>, StoreError> {
-        let partition = store::Further(store::refused_partition(&self.record, progress.refused));
-        let scan = store::REFUSED.scan((self.record.id, partition));
+        let partition = store::Further(refused::refused_partition(&self.record, progress.refused));
+        let scan = refused::REFUSED.scan((self.record.id, partition));
         let mut scan = scan.after(progress.rows_received.checked_sub(1));
         let rows = scan.next(&*self.ports.rows, BLOCK_ROWS).await?;
         let rows = rows.into_iter().flatten();

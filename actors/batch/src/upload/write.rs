@@ -10,7 +10,7 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
 use crate::chunks::{chunk, groups};
-use crate::refused::RefusedRow;
+use crate::refused::{self, RefusedRow};
 use crate::row_conversion::{ConvertedRows, RowCohorts};
 use crate::types::BatchError;
 use crate::{SHOWN_REFUSALS, part_append, store};
@@ -61,8 +61,9 @@ impl LocalUpload {
     /// interrupted attempt has refused.
     fn refused_rows(&mut self, refused: &[RefusedRow], progress: &Progress) -> Vec<RowWrite> {
         let earlier = progress.refused - refused.len() as u64;
-        let partition = store::refused_partition(&self.record, earlier);
-        let row = |number| store::REFUSED.row((self.record.id, store::Further(partition)), number);
+        let partition = refused::refused_partition(&self.record, earlier);
+        let row =
+            |number| refused::REFUSED.row((self.record.id, store::Further(partition)), number);
         let puts = Vec::from_iter(refused.iter().map(|one| row(one.row).put(one)));
         let leftovers = &mut self.cache.uncounted_refusals;
         let repeated = leftovers.extract_if(..progress.rows_received, |_, _| true);

@@ -17,9 +17,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
+use super::Gaps;
+use super::contacts::ContactHeader;
 use crate::Batches;
-use crate::audience::Gaps;
-use crate::audience::contacts::ContactHeader;
 use crate::cells::{CellReader, Cells};
 use crate::left_out::{LeftOutRow, LeftOutRows};
 use crate::list_order::{Cursor, ListOrder, row_of};

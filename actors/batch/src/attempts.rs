@@ -18,8 +18,9 @@ use zajil_model::id::BatchId;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::definition::store;
 use crate::types::BatchError;
-use crate::{Batches, store};
 use zajil_model::batch::{BatchRecord, BatchText};
 
 mod campaign;

@@ -12,12 +12,13 @@ use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, StoreError};
 
+use crate::Batches;
 use crate::attempts::{Campaign, inherits_definition, is_attempt, is_in_audiences};
 use crate::audience::kept_rows::KeptRows;
 use crate::cells::CellReader;
+use crate::definition::store;
 use crate::list_order::{Cursor, ListOrder};
 use crate::types::BatchError;
-use crate::{Batches, store};
 use contacts::{ContactHeader, ContactTest, GroupSource};
 use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, RowSource, UploadRow};
 use zajil_model::batch::BatchRecord;

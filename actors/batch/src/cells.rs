@@ -15,8 +15,9 @@ use zajil_storage::{
 };
 use zajil_tasks::boxed;
 
+use crate::definition::store;
 use crate::types::BatchError;
-use crate::{Batches, refused, store};
+use crate::{Batches, refused};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 

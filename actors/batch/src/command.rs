@@ -12,9 +12,10 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError};
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::definition::store;
 use crate::job::BatchJob;
 use crate::types::{BatchError, BatchUpdate};
-use crate::{Batches, store};
 use zajil_model::batch::BatchRecord;
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.

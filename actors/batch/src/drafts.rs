@@ -8,8 +8,9 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
 use zajil_tasks::{boxed, join_all};
 
+use crate::Batches;
+use crate::definition::store;
 use crate::listing::CONCURRENT_READS;
-use crate::{Batches, store};
 use zajil_model::batch::BatchRecord;
 
 impl Batches {

@@ -9,8 +9,8 @@ use zajil_model::problem::{Problem, ProblemCode};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
+use crate::definition::store::{ACCOUNTS, BATCHES, PROGRESS};
 use crate::refused::RefusedRow;
-use crate::store::{ACCOUNTS, BATCHES, PROGRESS};
 use zajil_actors_reading::RowSource;
 use zajil_model::batch::BatchRecord;
 
@@ -83,7 +83,7 @@ pub async fn complete_drafts(store: &dyn RowStore, account: AccountId) -> Result
 async fn complete_new_rows(store: &dyn RowStore, record: &BatchRecord) -> Result<(), StoreError> {
     for row in [
         ACCOUNTS.row(record.id, ()),
-        super::store::active_row(record),
+        crate::definition::store::active_row(record),
     ] {
         if row.get_bytes(store).await?.is_none() {
             store.write(vec![row.put(&record.account)]).await?;

@@ -10,9 +10,10 @@ use zajil_model::batch::machine::CopyMark;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_tasks::boxed;
 
+use crate::Batches;
 use crate::command::JOB_TIMEOUT;
+use crate::definition::notify;
 use crate::types::{BatchError, BatchUpdate, BatchView};
-use crate::{Batches, notify};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 

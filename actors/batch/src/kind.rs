@@ -18,10 +18,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
 
 use crate::actor::{BatchActor, BatchMsg};
+use crate::definition::store;
 use crate::forecast::latest;
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{SAMPLES, Samples};
-use crate::{BatchHandle, BatchShared, Batches, BatchesInner, store};
+use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
 use zajil_model::batch::{BatchRecord, Progress};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.

@@ -8,8 +8,9 @@ use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::definition::store;
 use crate::refused::RefusedRow;
-use crate::{Batches, store};
 use zajil_actors_reading::wording::LANGUAGE_FIELD;
 use zajil_model::batch::{BatchRecord, BatchText};
 

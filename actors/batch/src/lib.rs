@@ -43,9 +43,9 @@ mod chunks;
 pub mod command;
 pub mod copy;
 mod counts;
-mod create;
 mod daily_limit;
 mod declined;
+pub mod definition;
 mod drafts;
 pub mod earlier;
 mod events;
@@ -60,18 +60,15 @@ mod languages;
 mod left_out;
 mod list_order;
 mod listing;
-mod notify;
 pub mod order;
 mod outlook;
 pub mod part_append;
 mod people;
 mod preview;
 mod price;
-pub mod provenance;
 mod rate;
 mod reader;
 pub mod receipts;
-mod recent;
 mod refusal_counts;
 pub mod refused;
 pub mod remote_upload;
@@ -84,7 +81,6 @@ mod row_lookup;
 mod row_notes;
 mod row_zone;
 mod shown_columns;
-pub mod store;
 pub mod totals;
 mod turn;
 mod types;
@@ -98,6 +94,7 @@ pub use audience::contacts::ContactTest;
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use check::CheckProgress;
+pub use definition::provenance::Provenance;
 pub use events::BatchEvents;
 pub use events::BatchReporter;
 pub use figures::BatchFigures;
@@ -108,7 +105,6 @@ pub use order::request::CampaignRequest;
 pub use order::rows::AudienceRows;
 pub use order::{NodeOrderPorts, OrderPorts};
 pub use preview::{BatchPreview, LanguageRows, SAMPLED_PEOPLE};
-pub use provenance::Provenance;
 pub use reader::BatchReader;
 pub use refusal_counts::RefusalCounts;
 pub use refused::RefusedRow;
@@ -129,9 +125,9 @@ pub use zajil_model::batch::{
     BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, Sender,
 };
 
-pub use recent::RecentBatches;
+pub use definition::recent::RecentBatches;
+pub use definition::store::part_state;
 pub use shown_columns::ShownColumns;
-pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
 pub use upload::{UploadProgress, UploadReport};
 pub use zone_warnings::zone_warnings;
@@ -297,7 +293,10 @@ impl Batches {
     /// `NotFound` if the account has no such batch.
     #[boxed]
     pub async fn record(&self, account: AccountId, id: BatchId) -> Result<BatchRecord, BatchError> {
-        let stored = store::BATCHES.row(account, id).get(self.store()).await?;
+        let stored = definition::store::BATCHES
+            .row(account, id)
+            .get(self.store())
+            .await?;
         stored.ok_or(BatchError::NotFound)
     }
 
@@ -308,7 +307,7 @@ impl Batches {
         account: AccountId,
         page: PageRequest,
     ) -> Result<Page<BatchRecord>, BatchError> {
-        Ok(store::list(self.store(), account, page).await?)
+        Ok(definition::store::list(self.store(), account, page).await?)
     }
 
     fn shown(&self) -> WithoutErased {

@@ -9,9 +9,10 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{StatusCounts, StoreError};
 use zajil_tasks::boxed;
 
+use crate::Batches;
+use crate::definition::store;
 use crate::outlook::read_senders;
 use crate::types::BatchError;
-use crate::{Batches, store};
 use zajil_model::batch::{BatchRecord, Sender};
 
 /// Batches that one page reads in search of a state or a name. The limit keeps a page quick in an

@@ -18,10 +18,11 @@ use zajil_model::people::address::Address;
 use zajil_storage::{Append, Entry, MessageQueries, StoreError};
 use zajil_tasks::join_all;
 
+use crate::Batches;
 use crate::chunks::{chunk, groups};
+use crate::definition::store;
 use crate::row_conversion::RowCohorts;
 use crate::types::{BatchError, BatchPorts};
-use crate::{Batches, store};
 use zajil_model::batch::BatchRecord;
 
 owner_request!(

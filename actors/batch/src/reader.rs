@@ -13,8 +13,9 @@ use zajil_tasks::boxed;
 
 use crate::attempts::originals::OriginalSearch;
 use crate::check::EndWait;
+use crate::definition::store;
 use crate::turn::RowJudge;
-use crate::{Batches, BatchesInner, store};
+use crate::{Batches, BatchesInner};
 
 /// Exists before the instances do, and gets the batches once those have started.
 #[derive(Debug)]

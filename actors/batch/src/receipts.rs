@@ -13,9 +13,10 @@ use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
 use crate::declined::DeclinedRow;
+use crate::definition::store;
 use crate::left_out::LeftOutRow;
 use crate::types::BatchError;
-use crate::{Batches, refused, store};
+use crate::{Batches, refused};
 use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
 use zajil_model::batch::{BatchRecord, Progress};
 

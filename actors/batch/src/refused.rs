@@ -11,8 +11,8 @@ use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use crate::Batches;
+use crate::definition::store::{self, BATCHES, Further, PROGRESS};
 use crate::earlier::StoredRefusedRow;
-use crate::store::{self, BATCHES, Further, PROGRESS};
 use crate::types::BatchError;
 use zajil_actors_reading::{RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;

@@ -20,9 +20,10 @@ use zajil_model::problem::{self};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use crate::Batches;
 use crate::command::JOB_TIMEOUT;
+use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate, BatchView};
-use crate::{Batches, store};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 use zajil_model::batch::machine::PlannedBatch;

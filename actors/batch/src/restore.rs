@@ -12,9 +12,10 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
+use crate::Batches;
 use crate::command::JOB_TIMEOUT;
+use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate};
-use crate::{Batches, store};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;
 

@@ -13,7 +13,7 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::counts::unsettled;
-use crate::store::BATCHES;
+use crate::definition::store::BATCHES;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 

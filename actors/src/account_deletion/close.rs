@@ -11,7 +11,7 @@ use zajil_storage::{StoreError, Table};
 use zajil_tasks::{boxed, join_some_at_a_time};
 
 use super::AccountDeletion;
-use crate::batch::store::BATCHES;
+use crate::batch::definition::store::BATCHES;
 use crate::directory::DirectoryError;
 use crate::directory::access::keys::KEYS;
 use crate::directory::access::users::USERS;

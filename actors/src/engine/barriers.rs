@@ -124,7 +124,7 @@ impl Engine {
             found => found?,
         };
         for sender in &record.senders {
-            let state = crate::batch::store::state_for_part(&record, sender.instance);
+            let state = crate::batch::definition::store::state_for_part(&record, sender.instance);
             self.instances().follow_part(sender.instance, id, state);
         }
         Ok(())

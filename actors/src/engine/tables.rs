@@ -65,7 +65,7 @@ const GROUPS: &[(Carry, &[(Declaration, Owner)])] = &[
     ),
     (
         Carry::Merged(batch::restore::merge),
-        &[(batch::store::BATCHES.declaration, InPartition)],
+        &[(batch::definition::store::BATCHES.declaration, InPartition)],
     ),
     (
         Carry::Merged(carry::as_count),
@@ -116,7 +116,10 @@ const RECORDS: &[(Declaration, Owner)] = &[
     (audit::HOURS.declaration, AUDIT),
     (audit::LINES.declaration, AUDIT),
     (batch::attempts::RELATIVES.declaration, InPartition),
-    (batch::provenance::PROVENANCE.declaration, InPartition),
+    (
+        batch::definition::provenance::PROVENANCE.declaration,
+        InPartition,
+    ),
     (
         batch::attempts::earlier::FOLLOW_UP_NOTES.declaration,
         InPartition,
@@ -130,8 +133,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
     (batch::cells::PIECES.declaration, InPartition),
     (CHANGED_TEXTS.declaration, InPartition),
     (batch::receipts::RECEIPTS.declaration, InPartition),
-    (batch::store::ACCOUNTS.declaration, InValue),
-    (batch::store::PARTS.declaration, InPartition),
+    (batch::definition::store::ACCOUNTS.declaration, InValue),
+    (batch::definition::store::PARTS.declaration, InPartition),
     (batch::refused::REFUSED.declaration, InPartition),
     (batch::totals::TOTALS.declaration, InPartition),
     (reports::kept::BLOCKS.declaration, BILLING),
@@ -230,8 +233,8 @@ const RECORDS: &[(Declaration, Owner)] = &[
 
 /// Settings and access, and small rows that the node changes by itself while sending is on hold.
 const SETTINGS: &[(Declaration, Owner)] = &[
-    (batch::store::ACTIVE.declaration, InValue),
-    (batch::store::PROGRESS.declaration, InPartition),
+    (batch::definition::store::ACTIVE.declaration, InValue),
+    (batch::definition::store::PROGRESS.declaration, InPartition),
     (directory::accounts::NAMES.declaration, InValue),
     (directory::callback_times::ARRIVED.declaration, InPartition),
     (

@@ -16,7 +16,7 @@ use zajil_tasks::boxed;
 use super::Reports;
 use super::kept::{EARLIER, EARLIER_SIMULATED, KEPT_DAYS};
 use crate::batch::BatchRecord;
-use crate::batch::store::BATCHES;
+use crate::batch::definition::store::BATCHES;
 use crate::batch::totals::TOTALS;
 use crate::migration_record::{EARLIER_TOTALS, has_finished};
 use crate::rows::SCAN_ROWS;

@@ -12,10 +12,10 @@ use zajil_model::problem;
 use zajil_storage::{StoreError, WriteResult};
 
 use super::{BatchActor, BatchActorState, BatchMsg};
+use crate::definition::{notify, store};
 use crate::job::BatchJob;
 use crate::types::BatchError;
 use crate::watch::SAMPLES;
-use crate::{notify, store};
 
 /// Maximum number of attempts to update the stored batch while other nodes change it.
 const MAX_UPDATE_ATTEMPTS: u32 = 5;

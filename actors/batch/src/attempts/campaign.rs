@@ -13,9 +13,10 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, Stor
 use zajil_tasks::boxed;
 
 use super::RELATIVES;
+use crate::Batches;
+use crate::definition::store;
 use crate::list_order::row_of;
 use crate::types::BatchError;
-use crate::{Batches, store};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{BatchRecord, Duplicates};
 

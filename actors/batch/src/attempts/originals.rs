@@ -23,7 +23,8 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::reminders::OtherReminders;
 use super::{Campaign, earlier};
-use crate::{Batches, store};
+use crate::Batches;
+use crate::definition::store;
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{BatchRecord, Duplicates};
 

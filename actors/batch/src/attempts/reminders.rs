@@ -14,7 +14,7 @@ use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
 use super::{Batches, change_relatives, is_attempt, says_the_same, stored_relatives};
-use crate::store::BATCHES;
+use crate::definition::store::BATCHES;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 

@@ -13,7 +13,7 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::command::JOB_TIMEOUT;
-use crate::provenance::{PROVENANCE, Provenance};
+use crate::definition::provenance::{PROVENANCE, Provenance};
 use crate::retry::RetryPlan;
 use crate::row_conversion::check_columns;
 use crate::types::{BatchError, BatchUpdate, BatchView, NewBatch};

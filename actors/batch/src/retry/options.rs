@@ -8,9 +8,10 @@ use zajil_tasks::boxed;
 
 use super::plan::check_source;
 use super::{RetryPlan, RetryRequest, check, check_count};
+use crate::Batches;
 use crate::attempts::Campaign;
+use crate::definition::store;
 use crate::types::{BatchError, BatchView};
-use crate::{Batches, store};
 
 /// Size of a campaign, with all its attempts, up to which its rows are read. Every view of an ended
 /// batch with unsent rows does that, so it must take only milliseconds.

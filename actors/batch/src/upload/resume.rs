@@ -7,9 +7,10 @@ use zajil_model::people::address::Address;
 use zajil_storage::{RowKey, StoreError};
 
 use super::LocalUpload;
+use crate::definition::store;
 use crate::people::TakenRows;
+use crate::refused;
 use crate::types::BatchError;
-use crate::{refused, store};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{Duplicates, Progress};
 

@@ -10,10 +10,11 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
 use crate::chunks::{chunk, groups};
+use crate::definition::store;
 use crate::refused::{self, RefusedRow};
 use crate::row_conversion::{ConvertedRows, RowCohorts};
 use crate::types::BatchError;
-use crate::{SHOWN_REFUSALS, part_append, store};
+use crate::{SHOWN_REFUSALS, part_append};
 use zajil_model::batch::Progress;
 
 impl LocalUpload {

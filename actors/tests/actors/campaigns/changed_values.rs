@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::sleep;
 use zajil_actors::batch::Progress;
-use zajil_actors::batch::store::BATCHES;
+use zajil_actors::batch::definition::store::BATCHES;
 use zajil_model::batch::check::{CheckPause, Checked};
 use zajil_model::batch::machine::Event;
 use zajil_model::batch::turn::brake::BrakeCause;

@@ -14,8 +14,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, WriteResult};
 use zajil_tasks::boxed;
 
+use super::{notify, store};
 use crate::types::{BatchError, BatchView, NewBatch};
-use crate::{BatchShared, Batches, notify, store};
+use crate::{BatchShared, Batches};
 use zajil_model::batch::{BatchRecord, Progress, Sender};
 
 /// Maximum length of a name, in characters.
@@ -132,7 +133,7 @@ impl Batches {
         }
     }
 
-    pub(super) async fn new_record(
+    pub(crate) async fn new_record(
         &self,
         account: AccountId,
         id: Option<BatchId>,
@@ -146,7 +147,7 @@ impl Batches {
 
     /// Returns instances as senders, with the rates that they have in the store. Those of the
     /// caller may come from a cache, and a batch keeps its weights for good.
-    pub(super) async fn senders_of(
+    pub(crate) async fn senders_of(
         &self,
         account: AccountId,
         named: &[Arc<Instance>],
@@ -166,7 +167,7 @@ impl Batches {
     }
 
     /// Stores the batch and the rows in `along` together, or nothing.
-    pub(super) async fn store_new(
+    pub(crate) async fn store_new(
         &self,
         record: &BatchRecord,
         along: Vec<RowWrite>,

@@ -7,8 +7,8 @@ use zajil_model::batch::BatchState;
 use zajil_model::cluster::barrier::log::BarrierEntry;
 use zajil_tasks::join_all;
 
+use super::store::state_for_part;
 use crate::BatchShared;
-use crate::store::state_for_part;
 use crate::types::BatchPorts;
 use zajil_model::batch::{BatchRecord, Sender};
 
@@ -18,14 +18,14 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Waits until the upload has added its current block of rows. For later blocks, the upload checks
 /// the new state.
-pub(super) async fn after_block(shared: &BatchShared) {
+pub(crate) async fn after_block(shared: &BatchShared) {
     drop(shared.block.lock().await);
 }
 
 /// Starts to upload the files of the batch to the channel of each instance, so that the first
 /// messages need not wait for the upload. Returns at once. Changes nothing if the channel already
 /// has them.
-pub(super) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
+pub(crate) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
     for media in record.text.files() {
         for sender in &record.senders {
             ports.instances.upload_file(sender.instance, &media.file);
@@ -38,7 +38,7 @@ pub(super) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
 ///
 /// # Errors
 /// The log was needed, and cannot be written.
-pub(super) async fn notify_instances(
+pub(crate) async fn notify_instances(
     ports: &BatchPorts,
     record: &BatchRecord,
 ) -> Result<Barrier, EngineError> {

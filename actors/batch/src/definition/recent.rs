@@ -12,7 +12,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use crate::store::BATCHES;
+use super::store::BATCHES;
 use zajil_model::batch::BatchRecord;
 
 /// Number of batches that are read to spare a group of replies the search for their rows.

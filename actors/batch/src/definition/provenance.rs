@@ -9,7 +9,8 @@ use zajil_model::id::BatchId;
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
-use crate::{Batches, store};
+use super::store;
+use crate::Batches;
 
 /// Retries have no row, nor have batches that are older than this table.
 pub const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::new(

@@ -79,7 +79,7 @@ pub const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> = Typed
 /// Number of a partition. The first has the key of a batch whose rows are not spread.
 #[derive(derive_more::Debug)]
 #[debug("Further")]
-pub struct Further(pub(super) u64);
+pub struct Further(pub(crate) u64);
 
 impl ToBytes for Further {
     fn write_to(&self, bytes: &mut Vec<u8>) {
@@ -89,7 +89,7 @@ impl ToBytes for Further {
     }
 }
 
-pub(super) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
+pub(crate) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
     let (account, id) = (record.account, record.id);
     vec![
         BATCHES.row(account, id).insert(record),
@@ -100,15 +100,15 @@ pub(super) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
 
 /// Progress of the part of an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct PartProgress {
+pub(crate) struct PartProgress {
     /// Number of the row after the last block that was appended.
-    pub(super) next_row: u64,
+    pub(crate) next_row: u64,
     /// `rows` contains all messages of the part from this row number on.
-    pub(super) complete_from: u64,
+    pub(crate) complete_from: u64,
     /// The latest messages of the part with their row numbers, in the order of their ids. Contains
     /// at least the last message, and all messages that the stored progress of the batch may not
     /// cover yet.
-    pub(super) rows: Vec<(u64, MessageId)>,
+    pub(crate) rows: Vec<(u64, MessageId)>,
 }
 
 /// Stored form of [`PartProgress`]. Row numbers and ids are stored as differences from the previous
@@ -131,7 +131,7 @@ impl PartProgress {
 
     /// Whether the stored progress of the batch covers a message. The progress ends before the row
     /// `end`.
-    pub(super) fn is_covered(&self, id: MessageId, end: u64) -> bool {
+    pub(crate) fn is_covered(&self, id: MessageId, end: u64) -> bool {
         match self.rows.binary_search_by_key(&id, |(_, id)| *id) {
             Ok(at) => self.rows[at].0 < end,
             Err(_) => Some(id) <= self.last(),
@@ -178,7 +178,7 @@ impl PartProgress {
 /// Stores the progress of a part after a block. Each block has its own database row, newest last.
 /// If a former owner appends a block late, its messages do not count, but its progress row is
 /// written nevertheless. This row must not replace a valid one.
-pub(super) fn put_part_progress(
+pub(crate) fn put_part_progress(
     id: BatchId,
     instance: InstanceId,
     progress: &PartProgress,
@@ -189,7 +189,7 @@ pub(super) fn put_part_progress(
 
 /// Returns the progress of a part, or `None` if the part is empty. A progress row is valid if the
 /// log contains the last message that the row lists.
-pub(super) async fn load_part_progress(
+pub(crate) async fn load_part_progress(
     ports: &BatchPorts,
     id: BatchId,
     instance: InstanceId,
@@ -209,7 +209,7 @@ pub(super) async fn load_part_progress(
 }
 
 /// Returns the batches of an account, newest first.
-pub(super) async fn list(
+pub(crate) async fn list(
     store: &dyn RowStore,
     account: AccountId,
     page: PageRequest,
@@ -225,7 +225,7 @@ pub(super) async fn list(
 }
 
 /// Returns the unfinished batches of an account, or of all, oldest first and without damaged rows.
-pub(super) async fn active(
+pub(crate) async fn active(
     store: &dyn RowStore,
     account: Option<AccountId>,
 ) -> Result<Vec<(BatchId, AccountId)>, StoreError> {
@@ -275,7 +275,7 @@ pub async fn part_state(
     Ok(record.map(|record| state_for_part(&record, instance)))
 }
 
-pub(super) fn active_row(record: &BatchRecord) -> TypedRow<AccountId> {
+pub(crate) fn active_row(record: &BatchRecord) -> TypedRow<AccountId> {
     let list = record.is_spread.then(|| active_list(record.account));
     ACTIVE.row(Further(list.unwrap_or(0)), record.id)
 }

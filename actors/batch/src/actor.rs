@@ -24,12 +24,12 @@ use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use crate::check::RunningCheck;
-use crate::counts::{settled, unsettled};
 use crate::events::BatchReports;
 use crate::job::BatchJob;
 use crate::order::task::OrderTask;
 use crate::outlook::Outlooks;
 use crate::review::{ReviewTimes, read_review};
+use crate::rows::counts::{settled, unsettled};
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{BatchWatch, Samples};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};

@@ -10,9 +10,9 @@ use zajil_model::message::Message;
 use zajil_model::problem;
 
 use crate::Batches;
-use crate::left_out::LeftOutRow;
-use crate::receipts::Receipt;
-use crate::row_conversion::ConvertedRows;
+use crate::rows::conversion::ConvertedRows;
+use crate::rows::left_out::LeftOutRow;
+use crate::rows::receipts::Receipt;
 use crate::types::BatchError;
 use zajil_actors_reading::RowSource;
 use zajil_model::batch::{BatchRecord, Progress};

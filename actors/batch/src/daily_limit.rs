@@ -14,8 +14,8 @@ use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::counts::unsettled;
 use crate::outlook::{Outlooks, read_senders};
+use crate::rows::counts::unsettled;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 

@@ -14,7 +14,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, Totals, WriteResult};
 use zajil_tasks::boxed;
 
-use crate::counts::{settled, unsettled};
+use crate::rows::counts::{settled, unsettled};
 use zajil_model::batch::BatchRecord;
 
 /// Minimum interval between two events about the progress of a batch.

@@ -19,8 +19,8 @@ use zajil_storage::Totals;
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::counts::unsettled;
 use crate::outlook::{Outlooks, read_senders, with_held_languages};
+use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts};
 use crate::zones::UnsettledZones;
 use zajil_model::batch::BatchRecord;

@@ -11,8 +11,8 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use crate::counts::settled;
 use crate::forecast::Prospects;
+use crate::rows::counts::settled;
 use crate::types::{BatchError, BatchFailure, BatchView};
 use crate::zones::UnsettledZones;
 use crate::{BatchShared, Batches};

@@ -23,7 +23,6 @@ use zajil_tasks::boxed;
 
 use actor::BatchMsg;
 use check::MAX_CONCURRENT_CHECKS;
-use declined::DeclinedRow;
 use forecast::latest::LatestForecast;
 use forecast::neighbours::NeighbourCache;
 use job::BatchJob;
@@ -31,23 +30,19 @@ use kind::{BatchKind, LoadedBatch};
 use order::list::MAX_CONCURRENT_LISTS;
 use order::wait::OrderStatus;
 use rate::RateMeter;
+use rows::declined::DeclinedRow;
 use upload::UploadCache;
 
 mod actor;
 pub mod attempts;
 mod audience;
-pub mod cells;
 pub mod change;
 pub mod check;
-mod chunks;
 pub mod command;
 pub mod copy;
-mod counts;
 mod daily_limit;
-mod declined;
 pub mod definition;
 mod drafts;
-pub mod earlier;
 mod events;
 mod figures;
 mod forecast;
@@ -56,31 +51,20 @@ pub mod group_deletion;
 pub mod incomplete;
 mod job;
 mod kind;
-mod languages;
-mod left_out;
-mod list_order;
 mod listing;
 pub mod order;
 mod outlook;
-pub mod part_append;
-mod people;
 mod preview;
 mod price;
 mod rate;
 mod reader;
-pub mod receipts;
-mod refusal_counts;
-pub mod refused;
 pub mod remote_upload;
 pub mod replace;
 pub mod restore;
 pub mod retry;
 pub mod review;
-mod row_conversion;
 mod row_lookup;
-mod row_notes;
-mod row_zone;
-mod shown_columns;
+pub mod rows;
 pub mod totals;
 mod turn;
 mod types;
@@ -92,26 +76,26 @@ mod zones;
 pub use attempts::{Campaign, Retried};
 pub use audience::contacts::ContactTest;
 pub use audience::{AudienceReader, Gaps};
-pub use cells::{CellReader, Cells};
 pub use check::CheckProgress;
 pub use definition::provenance::Provenance;
 pub use events::BatchEvents;
 pub use events::BatchReporter;
 pub use figures::BatchFigures;
-pub use left_out::{LeftOutRow, LeftOutRows};
-pub use list_order::ListOrder;
 pub use listing::BatchFilter;
 pub use order::request::CampaignRequest;
 pub use order::rows::AudienceRows;
 pub use order::{NodeOrderPorts, OrderPorts};
 pub use preview::{BatchPreview, LanguageRows, SAMPLED_PEOPLE};
 pub use reader::BatchReader;
-pub use refusal_counts::RefusalCounts;
-pub use refused::RefusedRow;
 pub use remote_upload::Upload;
 pub use restore::batches_with_groups;
 pub use retry::{RetryOption, RetryPlan, RetryRequest};
-pub use row_notes::RowNotes;
+pub use rows::cells::{CellReader, Cells};
+pub use rows::left_out::{LeftOutRow, LeftOutRows};
+pub use rows::list_order::ListOrder;
+pub use rows::notes::RowNotes;
+pub use rows::refusal_counts::RefusalCounts;
+pub use rows::refused::RefusedRow;
 pub use zajil_actors_reading::{
     BLOCK_BYTES, BLOCK_ROWS, NewRow, RowErrors, RowSource, UploadRow, Wording,
 };
@@ -127,7 +111,7 @@ pub use zajil_model::batch::{
 
 pub use definition::recent::RecentBatches;
 pub use definition::store::part_state;
-pub use shown_columns::ShownColumns;
+pub use rows::shown_columns::ShownColumns;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
 pub use upload::{UploadProgress, UploadReport};
 pub use zone_warnings::zone_warnings;
@@ -150,7 +134,7 @@ struct BatchesInner {
     uploads: Arc<Semaphore>,
     checks: Semaphore,
     lists: Semaphore,
-    parts: part_append::PartLocks,
+    parts: rows::part_append::PartLocks,
     neighbours: NeighbourCache,
     retried_totals: attempts::retried::TotalsCache,
 }
@@ -242,7 +226,7 @@ impl Batches {
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),
             lists: Semaphore::new(MAX_CONCURRENT_LISTS),
-            parts: part_append::PartLocks::default(),
+            parts: rows::part_append::PartLocks::default(),
             retried_totals: attempts::retried::TotalsCache::default(),
         });
         BatchKind::open_due_batches(&inner.open, None).await;

@@ -13,7 +13,7 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
-use crate::counts::unsettled;
+use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts, PartWait};
 use crate::zones::UnsettledZones;
 use zajil_model::batch::BatchRecord;

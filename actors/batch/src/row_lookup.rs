@@ -7,7 +7,7 @@ use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::list_order::row_of;
+use crate::rows::list_order::row_of;
 use crate::turn::RowJudge;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;

@@ -12,8 +12,8 @@ use zajil_storage::{StoreError, Table, Totals};
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::counts::unsettled;
 use crate::definition::store::BATCHES;
+use crate::rows::counts::unsettled;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 

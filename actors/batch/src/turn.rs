@@ -18,8 +18,8 @@ use zajil_transport::TransportFactory;
 
 use crate::Batches;
 use crate::audience::contacts::ContactHeader;
-use crate::row_conversion::{channels, fill};
-use crate::row_zone::zone_of;
+use crate::rows::conversion::{channels, fill};
+use crate::rows::zone::zone_of;
 use crate::types::BatchError;
 use gaps::RequiredColumns;
 use history::EarlierPeople;

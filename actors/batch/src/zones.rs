@@ -13,7 +13,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 
-use crate::counts::unsettled;
+use crate::rows::counts::unsettled;
 use zajil_actors_reading::{NewRow, RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
 

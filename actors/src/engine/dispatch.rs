@@ -63,7 +63,7 @@ requests! {
     batch::remote_upload::AppendBatchRows,
     instance::commands::parts::PartAppended,
     instance::commands::parts::SetPartState,
-    batch::part_append::AppendPartRows,
+    batch::rows::part_append::AppendPartRows,
     batch::copy::CopyRows,
     batch::change::ChangeBatch,
     runtime::shard_router::routed_store::reads::ReadMessage,

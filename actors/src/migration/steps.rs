@@ -45,7 +45,9 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
     })
     .unless(ATTEMPTS_CONVERTED),
     Step::new(8, "completing drafts", |task, ()| {
-        task.each_account(|store, account, _| batch::earlier::complete_drafts(store, account.id))
+        task.each_account(|store, account, _| {
+            batch::rows::earlier::complete_drafts(store, account.id)
+        })
     }),
     Step::new(9, "keeping the counts of the marketing cap", |task, ()| {
         task.each_account(|store, account, now| {

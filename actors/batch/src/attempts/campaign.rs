@@ -15,7 +15,7 @@ use zajil_tasks::boxed;
 use super::RELATIVES;
 use crate::Batches;
 use crate::definition::store;
-use crate::list_order::row_of;
+use crate::rows::list_order::row_of;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{BatchRecord, Duplicates};

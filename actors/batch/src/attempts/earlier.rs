@@ -12,7 +12,7 @@ use zajil_tasks::boxed;
 use super::originals::rows_of_person;
 use super::{link, reminders};
 use crate::definition::store::BATCHES;
-use crate::list_order::row_of;
+use crate::rows::list_order::row_of;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;
 

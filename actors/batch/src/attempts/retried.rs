@@ -16,7 +16,7 @@ use zajil_tasks::boxed;
 
 use super::Campaign;
 use crate::Batches;
-use crate::counts::unsettled;
+use crate::rows::counts::unsettled;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;

@@ -8,7 +8,7 @@ use zajil_storage::StoreError;
 use zajil_tasks::AbortOnDrop;
 
 use crate::Batches;
-use crate::people::PersonSet;
+use crate::rows::people::PersonSet;
 use crate::types::BatchError;
 
 /// Reading the excluded people may take longer than a request between nodes. So a task does it,

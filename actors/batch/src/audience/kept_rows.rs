@@ -20,10 +20,10 @@ use zajil_tasks::boxed;
 use super::Gaps;
 use super::contacts::ContactHeader;
 use crate::Batches;
-use crate::cells::{CellReader, Cells};
-use crate::left_out::{LeftOutRow, LeftOutRows};
-use crate::list_order::{Cursor, ListOrder, row_of};
-use crate::refused::RefusedRow;
+use crate::rows::cells::{CellReader, Cells};
+use crate::rows::left_out::{LeftOutRow, LeftOutRows};
+use crate::rows::list_order::{Cursor, ListOrder, row_of};
+use crate::rows::refused::RefusedRow;
 use crate::types::BatchError;
 use zajil_actors_reading::wording::Filler;
 use zajil_actors_reading::{

@@ -11,7 +11,7 @@ use zajil_model::people::phone::Phone;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord};
 
 use super::Check;
-use crate::people::Person;
+use crate::rows::people::Person;
 use crate::turn::RowJudge;
 use crate::types::BatchError;
 use crate::upload::Uploader;

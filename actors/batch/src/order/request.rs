@@ -15,7 +15,7 @@ use crate::Batches;
 use crate::command::JOB_TIMEOUT;
 use crate::definition::provenance::{PROVENANCE, Provenance};
 use crate::retry::RetryPlan;
-use crate::row_conversion::check_columns;
+use crate::rows::conversion::check_columns;
 use crate::types::{BatchError, BatchUpdate, BatchView, NewBatch};
 use crate::upload::UploadReport;
 use zajil_model::batch::BatchRecord;

@@ -14,8 +14,8 @@ use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after};
 use crate::attempts::{Campaign, RELATIVES};
-use crate::declined::DeclinedPeople;
 use crate::definition::store;
+use crate::rows::declined::DeclinedPeople;
 use crate::types::BatchError;
 use zajil_model::batch::retry::too_old;
 use zajil_model::batch::{BatchRecord, Sender};

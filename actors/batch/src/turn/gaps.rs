@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use zajil_model::contacts::column::are_same;
 use zajil_model::message::template::ColumnUse;
 
-use crate::cells::Cells;
+use crate::rows::cells::Cells;
 use zajil_actors_reading::Wording;
 
 /// The columns that fill a placeholder without a default.

@@ -17,7 +17,7 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord};
 
 use super::RowJudge;
 use crate::attempts::Campaign;
-use crate::people::Person;
+use crate::rows::people::Person;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 

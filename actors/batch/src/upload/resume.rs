@@ -8,8 +8,8 @@ use zajil_storage::{RowKey, StoreError};
 
 use super::LocalUpload;
 use crate::definition::store;
-use crate::people::TakenRows;
-use crate::refused;
+use crate::rows::people::TakenRows;
+use crate::rows::refused;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::{Duplicates, Progress};

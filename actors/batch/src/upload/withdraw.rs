@@ -10,9 +10,9 @@ use zajil_model::message::refusal::Reason;
 
 use super::LocalUpload;
 use super::resume::RECIPIENT_PAGE_SIZE;
-use crate::declined::DeclinedRow;
-use crate::list_order::row_of;
-use crate::people::Person;
+use crate::rows::declined::DeclinedRow;
+use crate::rows::list_order::row_of;
+use crate::rows::people::Person;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 

@@ -9,12 +9,13 @@ use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
-use crate::chunks::{chunk, groups};
+use crate::SHOWN_REFUSALS;
 use crate::definition::store;
-use crate::refused::{self, RefusedRow};
-use crate::row_conversion::{ConvertedRows, RowCohorts};
+use crate::rows::chunks::{chunk, groups};
+use crate::rows::conversion::{ConvertedRows, RowCohorts};
+use crate::rows::part_append;
+use crate::rows::refused::{self, RefusedRow};
 use crate::types::BatchError;
-use crate::{SHOWN_REFUSALS, part_append};
 use zajil_model::batch::Progress;
 
 impl LocalUpload {

@@ -19,12 +19,12 @@ use zajil_model::problem::{self, Problem};
 use zajil_storage::RowWrite;
 use zajil_transport::{TransportFactory, Unfit};
 
-use crate::cells::CellWriter;
-use crate::left_out::LeftOutRow;
-use crate::people::{Person, PersonSet, TakenRows};
-use crate::refused::{RefusedRow, names};
-use crate::row_notes::RowWatch;
-use crate::row_zone::zone_of;
+use super::cells::CellWriter;
+use super::left_out::LeftOutRow;
+use super::notes::RowWatch;
+use super::people::{Person, PersonSet, TakenRows};
+use super::refused::{RefusedRow, names};
+use super::zone::zone_of;
 use crate::types::BatchError;
 use zajil_actors_reading::wording::{self, Filler, LANGUAGE_FIELD};
 use zajil_actors_reading::{RowSource, UploadRow, Wording};
@@ -36,42 +36,42 @@ use zajil_model::batch::{BatchRecord, Duplicates, Progress};
 const SHOWN_COLUMNS: usize = 30;
 
 /// Cohorts by the numbers of their rows. Rows without a cohort are missing.
-pub(super) type RowCohorts = FxHashMap<u64, Cohort>;
+pub(crate) type RowCohorts = FxHashMap<u64, Cohort>;
 
 #[derive(Debug)]
-pub(super) struct RowConverter<'a> {
-    pub(super) record: &'a BatchRecord,
-    pub(super) wording: &'a Wording,
-    pub(super) senders: &'a [(InstanceId, f64)],
-    pub(super) channels: &'a FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
-    pub(super) suppressed: &'a SuppressionSet,
-    pub(super) excluded: &'a PersonSet,
-    pub(super) watch: &'a RowWatch,
+pub(crate) struct RowConverter<'a> {
+    pub(crate) record: &'a BatchRecord,
+    pub(crate) wording: &'a Wording,
+    pub(crate) senders: &'a [(InstanceId, f64)],
+    pub(crate) channels: &'a FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
+    pub(crate) suppressed: &'a SuppressionSet,
+    pub(crate) excluded: &'a PersonSet,
+    pub(crate) watch: &'a RowWatch,
 }
 
 /// Result of a block of rows.
 #[derive(Debug, Default)]
-pub(super) struct ConvertedRows {
+pub(crate) struct ConvertedRows {
     /// Progress of the upload after this block.
-    pub(super) progress: Progress,
+    pub(crate) progress: Progress,
     /// Messages with their row numbers, by instance and in the order of the rows.
-    pub(super) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
-    pub(super) refused: Vec<RefusedRow>,
-    pub(super) left_out: Vec<LeftOutRow>,
+    pub(crate) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
+    pub(crate) refused: Vec<RefusedRow>,
+    pub(crate) left_out: Vec<LeftOutRow>,
     /// The messages that skipped duplicates would have been.
-    pub(super) duplicates: Vec<Message>,
-    pub(super) cohorts: RowCohorts,
+    pub(crate) duplicates: Vec<Message>,
+    pub(crate) cohorts: RowCohorts,
     /// The language cells of the messages that get the fallback.
-    pub(super) unmatched_languages: Vec<String>,
-    pub(super) cells: CellWriter,
-    pub(super) receipt: Option<RowWrite>,
+    pub(crate) unmatched_languages: Vec<String>,
+    pub(crate) cells: CellWriter,
+    pub(crate) receipt: Option<RowWrite>,
 }
 
 impl RowConverter<'_> {
     /// Converts rows. `from` is the number of the first one. Skips rows with numbers below
     /// `progress.rows_received`, because they were processed before. `people` has one for each
     /// parsed row.
-    pub(super) fn convert(
+    pub(crate) fn convert(
         &self,
         progress: Progress,
         from: u64,
@@ -242,7 +242,7 @@ impl RowConverter<'_> {
 }
 
 /// Returns the message of a row, without the fields that tell where the row comes from.
-pub(super) fn fill(
+pub(crate) fn fill(
     record: &BatchRecord,
     row: &NewRow,
     filler: &mut Filler<'_>,
@@ -297,7 +297,7 @@ pub(super) fn fill(
     }
 }
 
-pub(super) fn channels(
+pub(crate) fn channels(
     directory: &Directory,
     record: &BatchRecord,
 ) -> FxHashMap<InstanceId, Arc<dyn TransportFactory>> {
@@ -309,7 +309,7 @@ pub(super) fn channels(
 }
 
 /// Returns the cohort in which a message waits, unless its channel cannot send it.
-pub(super) fn cohort_of(
+pub(crate) fn cohort_of(
     record: &BatchRecord,
     channel: Option<&Arc<dyn TransportFactory>>,
     message: &Message,
@@ -326,7 +326,7 @@ pub(super) fn cohort_of(
 
 /// Checks the first rows of a batch. Returns an error if a placeholder has no column: its name
 /// is probably wrong, and every row would be refused.
-pub(super) fn check_columns(record: &BatchRecord, rows: &[UploadRow]) -> Result<(), BatchError> {
+pub(crate) fn check_columns(record: &BatchRecord, rows: &[UploadRow]) -> Result<(), BatchError> {
     let mut unique = FxHashSet::default();
     let rows = rows.iter().filter_map(|row| row.row.as_ref().ok());
     let mut rows = rows.filter(|row| row.content.is_none());

@@ -16,8 +16,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use super::receipts::{RECEIPTS, ReceiptPages};
 use crate::Batches;
-use crate::receipts::{RECEIPTS, ReceiptPages};
 use zajil_actors_reading::{BLOCK_ROWS, RowSource};
 use zajil_model::batch::BatchRecord;
 
@@ -35,7 +35,7 @@ pub struct LeftOutRow {
     #[serde(default, skip_serializing_if = "Not::not")]
     is_from_group: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) origin_at: Option<Timestamp>,
+    pub(crate) origin_at: Option<Timestamp>,
 }
 
 /// Reads the left-out rows of a batch in their order, without those of erased people.
@@ -53,7 +53,7 @@ pub struct LeftOutRows {
 }
 
 impl LeftOutRow {
-    pub(super) fn new(
+    pub(crate) fn new(
         recipient: Option<Address>,
         why: LeftOut,
         position: u64,
@@ -71,7 +71,7 @@ impl LeftOutRow {
     }
 
     /// Returns the source with which another batch leaves the row out for the same reason.
-    pub(super) fn into_source(self) -> RowSource {
+    pub(crate) fn into_source(self) -> RowSource {
         let kind = if self.is_from_group {
             SourceKind::Group
         } else {

@@ -3,11 +3,11 @@
 use zajil_model::message::lifecycle::Status;
 use zajil_storage::StatusCounts;
 
-pub(super) fn settled(counts: &StatusCounts) -> u64 {
+pub(crate) fn settled(counts: &StatusCounts) -> u64 {
     counts.iter().sum::<u64>() - unsettled(counts)
 }
 
-pub(super) fn unsettled(counts: &StatusCounts) -> u64 {
+pub(crate) fn unsettled(counts: &StatusCounts) -> u64 {
     let unsettled = [Status::Scheduled, Status::Pending, Status::Processing];
     unsettled
         .into_iter()

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use zajil_model::problem::{self, code};
 
-use crate::refused::RefusedRow;
+use super::refused::RefusedRow;
 
 /// Up to this many causes are told apart by their field, which is more than a person will read.
 /// The fields need a bound, because each row of a JSON list can have other ones.
@@ -28,12 +28,12 @@ impl RefusalCounts {
         self.0.into_values()
     }
 
-    pub(super) fn count(&mut self, row: &RefusedRow) {
+    pub(crate) fn count(&mut self, row: &RefusedRow) {
         self.count_like(row, 1);
     }
 
     /// Adds the counts of later rows.
-    pub(super) fn append(&mut self, later: Vec<Group>) {
+    pub(crate) fn append(&mut self, later: Vec<Group>) {
         for (rows, first) in later {
             self.count_like(&first, rows);
         }

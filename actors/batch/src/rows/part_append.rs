@@ -18,10 +18,10 @@ use zajil_model::people::address::Address;
 use zajil_storage::{Append, Entry, MessageQueries, StoreError};
 use zajil_tasks::join_all;
 
+use super::chunks::{chunk, groups};
+use super::conversion::RowCohorts;
 use crate::Batches;
-use crate::chunks::{chunk, groups};
 use crate::definition::store;
-use crate::row_conversion::RowCohorts;
 use crate::types::{BatchError, BatchPorts};
 use zajil_model::batch::BatchRecord;
 
@@ -75,7 +75,7 @@ const FEW_MESSAGES: usize = 50;
 
 /// Locks that allow one append to a part at a time.
 #[derive(Debug)]
-pub(super) struct PartLocks(Vec<Arc<Mutex<()>>>);
+pub(crate) struct PartLocks(Vec<Arc<Mutex<()>>>);
 
 impl Default for PartLocks {
     fn default() -> Self {
@@ -92,7 +92,7 @@ impl PartLocks {
 
 /// Appends the rows of a block to their parts. The stored progress of the batch covers the rows
 /// before `from`. The block ends before the row `end`.
-pub(super) async fn append_parts(
+pub(crate) async fn append_parts(
     batches: &Batches,
     record: &BatchRecord,
     messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,

@@ -17,7 +17,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
-use crate::row_conversion::ConvertedRows;
+use super::conversion::ConvertedRows;
 use crate::types::BatchPorts;
 use zajil_actors_reading::UploadRow;
 
@@ -46,7 +46,7 @@ pub struct RowNotes {
     /// Their first values with the number of rows of each, the most frequent first.
     pub fallback_values: Vec<(String, u64)>,
     /// The first person whose no has arrived after the turn of their message.
-    pub(super) declined_too_late: Option<Address>,
+    pub(crate) declined_too_late: Option<Address>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -57,8 +57,8 @@ struct Cases {
 
 /// Takes the notes, block by block.
 #[derive(Debug, Default)]
-pub(super) struct RowWatch {
-    pub(super) notes: RowNotes,
+pub(crate) struct RowWatch {
+    pub(crate) notes: RowNotes,
     /// A hash of each taken message, by a hash of its person.
     messages: FxHashMap<u64, u64>,
     /// Read with the first block.
@@ -125,7 +125,7 @@ impl Cases {
 impl RowWatch {
     /// Looks up who among the next rows has moved. This comes before their conversion, because an
     /// upload must not fail between converting a block and storing it.
-    pub(super) async fn prepare(
+    pub(crate) async fn prepare(
         &mut self,
         ports: &BatchPorts,
         account: AccountId,
@@ -157,7 +157,7 @@ impl RowWatch {
 
     /// Whether a row is older than the move of its person. A newer row only gets a warning, because
     /// it may mean the next owner of the phone number.
-    pub(super) fn has_moved_since(
+    pub(crate) fn has_moved_since(
         &self,
         recipient: &Address,
         origin_at: Option<Timestamp>,
@@ -167,7 +167,7 @@ impl RowWatch {
     }
 
     /// Finding the links of a message takes about as long as creating it, so it is optional.
-    pub(super) fn note(&mut self, converted: &ConvertedRows, checks_links: bool) {
+    pub(crate) fn note(&mut self, converted: &ConvertedRows, checks_links: bool) {
         self.notes.add_fallbacks(&converted.unmatched_languages);
         for (_, message) in converted.messages.values().flatten() {
             if self.messages.len() < MAX_COMPARED_PEOPLE {
@@ -196,7 +196,7 @@ impl RowWatch {
 }
 
 /// Returns a hash of a message's person, and one of what it says.
-pub(super) fn hashes(message: &Message) -> (u64, u64) {
+pub(crate) fn hashes(message: &Message) -> (u64, u64) {
     let person = message.recipient.duplicate_key().renumbered();
     (
         person.stable_hash(),

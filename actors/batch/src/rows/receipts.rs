@@ -12,11 +12,12 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use crate::declined::DeclinedRow;
+use super::declined::DeclinedRow;
+use super::left_out::LeftOutRow;
+use super::refused;
+use crate::Batches;
 use crate::definition::store;
-use crate::left_out::LeftOutRow;
 use crate::types::BatchError;
-use crate::{Batches, refused};
 use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
 use zajil_model::batch::{BatchRecord, Progress};
 
@@ -37,39 +38,39 @@ pub const RECEIPTS: TypedTable<(BatchId, u64), u64, Receipt> = TypedTable::new(
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Receipt {
     digests: Vec<u32>,
-    pub(super) declined: Vec<DeclinedRow>,
+    pub(crate) declined: Vec<DeclinedRow>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) left_out: Vec<LeftOutRow>,
+    pub(crate) left_out: Vec<LeftOutRow>,
     /// Whether `left_out` has the rows of every reason. Version 0.8 and earlier stored only
     /// duplicates, excluded people and opt-outs.
     #[serde(default)]
-    pub(super) is_complete: bool,
+    pub(crate) is_complete: bool,
 }
 
 /// Reads the receipts of a batch, and then those of the drafts whose lists it has kept.
 #[derive(Debug)]
-pub(super) struct ReceiptPages {
+pub(crate) struct ReceiptPages {
     batches: Batches,
     account: AccountId,
     created_at: Timestamp,
     /// The batch and its drafts, newest first.
-    pub(super) drafts: Vec<(BatchId, Progress)>,
+    pub(crate) drafts: Vec<(BatchId, Progress)>,
     /// A row of the next page, if the rows of all drafts are counted in that order.
-    pub(super) position: u64,
+    pub(crate) position: u64,
 }
 
 /// Has no rows of erased people.
 #[derive(Debug)]
-pub(super) struct ReceiptPage {
-    pub(super) receipts: Vec<Receipt>,
+pub(crate) struct ReceiptPage {
+    pub(crate) receipts: Vec<Receipt>,
     /// False for an earlier draft.
-    pub(super) is_own: bool,
+    pub(crate) is_own: bool,
     /// The position of the first row of its draft.
-    pub(super) offset: u64,
+    pub(crate) offset: u64,
 }
 
 impl ReceiptPages {
-    pub(super) async fn next(&mut self) -> Result<Option<ReceiptPage>, StoreError> {
+    pub(crate) async fn next(&mut self) -> Result<Option<ReceiptPage>, StoreError> {
         let (ports, mut offset) = (&self.batches.0.ports, 0);
         for (place, (batch, progress)) in self.drafts.iter().enumerate() {
             let (row, end) = (self.position - offset, progress.rows_received);
@@ -103,7 +104,7 @@ impl ReceiptPages {
 }
 
 impl Receipt {
-    pub(super) fn new(rows: &[UploadRow], declined: Vec<DeclinedRow>) -> Self {
+    pub(crate) fn new(rows: &[UploadRow], declined: Vec<DeclinedRow>) -> Self {
         let filled = rows.iter().take_while(|row| !row.source.is_blank());
         let digests = filled.map(digest).collect();
         Self {
@@ -114,7 +115,7 @@ impl Receipt {
         }
     }
 
-    pub(super) fn to_write(&self, batch: BatchId, first: u64) -> RowWrite {
+    pub(crate) fn to_write(&self, batch: BatchId, first: u64) -> RowWrite {
         RECEIPTS.row((batch, first / PAGE_ROWS), first).put(self)
     }
 }
@@ -142,7 +143,7 @@ impl Batches {
         Ok(found)
     }
 
-    pub(super) async fn receipt_pages(
+    pub(crate) async fn receipt_pages(
         &self,
         record: &BatchRecord,
     ) -> Result<ReceiptPages, StoreError> {
@@ -157,7 +158,7 @@ impl Batches {
 
     /// Refuses rows that differ from those that the batch has at their positions, which begin at
     /// `from`. Rows that were stored without a receipt cannot be compared.
-    pub(super) async fn check_repeated(
+    pub(crate) async fn check_repeated(
         &self,
         batch: BatchId,
         from: u64,
@@ -180,7 +181,7 @@ impl Batches {
         Ok(())
     }
 
-    pub(super) async fn delete_receipts(&self, batch: BatchId) -> Result<(), StoreError> {
+    pub(crate) async fn delete_receipts(&self, batch: BatchId) -> Result<(), StoreError> {
         let progress = store::PROGRESS.row(batch, ()).get(self.store()).await?;
         // An interrupted block begins behind the received rows.
         for page in pages(progress.unwrap_or_default().rows_received + 1) {

@@ -27,16 +27,16 @@ pub struct ListOrder {
     /// own blocks by cohort.
     displaced: usize,
     /// Number of messages that were found so far, also those of erased people.
-    pub(super) found: u64,
+    pub(crate) found: u64,
 }
 
 /// Tells the rows of a batch that a copy has read before from those that it has not.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Cursor {
+pub(crate) struct Cursor {
     /// The rows below this number were read by an earlier attempt.
-    pub(super) from: u64,
+    pub(crate) from: u64,
     /// The number behind the last row that was read.
-    pub(super) next: u64,
+    pub(crate) next: u64,
 }
 
 #[derive(Debug)]
@@ -106,11 +106,11 @@ impl ListOrder {
 
 impl Cursor {
     /// Moves past the next row of the list, and returns whether it is new.
-    pub(super) fn pass(&mut self, record: &MessageRecord) -> bool {
+    pub(crate) fn pass(&mut self, record: &MessageRecord) -> bool {
         self.pass_row(row_of(record).map_or(self.next, u64::from))
     }
 
-    pub(super) const fn pass_row(&mut self, row: u64) -> bool {
+    pub(crate) const fn pass_row(&mut self, row: u64) -> bool {
         self.next = row + 1;
         row >= self.from
     }
@@ -130,6 +130,6 @@ impl Part {
 }
 
 /// `None` for a row that was stored without its position.
-pub(super) fn row_of(record: &MessageRecord) -> Option<u32> {
+pub(crate) fn row_of(record: &MessageRecord) -> Option<u32> {
     record.message().list_position.map(|position| position.0)
 }

@@ -10,15 +10,15 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
+use super::earlier::StoredRefusedRow;
 use crate::Batches;
 use crate::definition::store::{self, BATCHES, Further, PROGRESS};
-use crate::earlier::StoredRefusedRow;
 use crate::types::BatchError;
 use zajil_actors_reading::{RowErrors, RowSource};
 use zajil_model::batch::BatchRecord;
 
 /// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
-pub(super) const REFUSED_TOGETHER: u64 = 50_000;
+pub(crate) const REFUSED_TOGETHER: u64 = 50_000;
 
 /// Refused rows of an upload, by their number.
 pub const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
@@ -248,7 +248,7 @@ impl Batches {
     }
 }
 
-pub(super) fn delete_old_lists(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+pub(crate) fn delete_old_lists(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
     let deleted = sweep
         .feature::<Batches>()
         .delete_lists_before(account, sweep.oldest_kept);
@@ -256,7 +256,7 @@ pub(super) fn delete_old_lists(sweep: Sweep<'_>, account: AccountId) -> Swept<'_
 }
 
 /// Returns the partition for the refused rows of a block that follows this many others.
-pub(super) fn refused_partition(record: &BatchRecord, earlier: u64) -> u64 {
+pub(crate) fn refused_partition(record: &BatchRecord, earlier: u64) -> u64 {
     u64::from(record.is_spread) * (earlier / REFUSED_TOGETHER)
 }
 
@@ -264,7 +264,7 @@ pub(super) fn refused_partition(record: &BatchRecord, earlier: u64) -> u64 {
 ///
 /// Looks at all cells and their parts, because a refused row is often shifted, kept as one text, or
 /// lacks its `+`.
-pub(super) fn names(
+pub(crate) fn names(
     batch: &BatchRecord,
     row: &RefusedRow,
     is_person: impl Fn(&Address) -> bool,

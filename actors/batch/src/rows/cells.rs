@@ -15,9 +15,10 @@ use zajil_storage::{
 };
 use zajil_tasks::boxed;
 
+use super::refused;
+use crate::Batches;
 use crate::definition::store;
 use crate::types::BatchError;
-use crate::{Batches, refused};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 
@@ -60,7 +61,7 @@ struct RowId(u16, u32);
 
 /// Collects the cells of a block.
 #[derive(Debug, Default)]
-pub(super) struct CellWriter {
+pub(crate) struct CellWriter {
     /// By their first row.
     pieces: Vec<(u64, Piece)>,
     last_bytes: usize,
@@ -78,7 +79,7 @@ pub struct CellReader {
 }
 
 impl CellWriter {
-    pub(super) fn add(&mut self, row: u64, recipient: &Address, cells: Cells) {
+    pub(crate) fn add(&mut self, row: u64, recipient: &Address, cells: Cells) {
         let page = self.pieces.last().map(|(first, _)| first / PAGE_ROWS);
         if page != Some(row / PAGE_ROWS) || self.last_bytes >= PIECE_BYTES {
             self.pieces.push((row, Piece::default()));
@@ -89,7 +90,7 @@ impl CellWriter {
         }
     }
 
-    pub(super) fn into_writes(self, batch: BatchId) -> Vec<RowWrite> {
+    pub(crate) fn into_writes(self, batch: BatchId) -> Vec<RowWrite> {
         let write = |(first, piece): (u64, Piece)| {
             let bytes = lz4_flex::block::compress_prepend_size(&encode(&piece));
             PIECES.row((batch, first / PAGE_ROWS), first).put(&bytes)
@@ -216,7 +217,7 @@ impl Batches {
         Ok(found)
     }
 
-    pub(super) async fn delete_changed_texts(
+    pub(crate) async fn delete_changed_texts(
         &self,
         record: &BatchRecord,
     ) -> Result<(), StoreError> {
@@ -229,7 +230,7 @@ impl Batches {
         Ok(())
     }
 
-    pub(super) async fn delete_cells(&self, batch: BatchId) -> Result<(), StoreError> {
+    pub(crate) async fn delete_cells(&self, batch: BatchId) -> Result<(), StoreError> {
         for page in 0..self.cell_pages(batch).await? {
             PIECES.delete_partition(self.store(), (batch, page)).await?;
         }

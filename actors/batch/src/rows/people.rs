@@ -10,16 +10,16 @@ use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_tasks::AbortOnDrop;
 
+use super::declined::DeclinedPeople;
+use super::notes::hashes;
 use crate::Batches;
-use crate::declined::DeclinedPeople;
-use crate::row_notes::hashes;
 use crate::types::BatchError;
 use zajil_actors_reading::UploadRow;
 use zajil_model::batch::BatchRecord;
 
 /// An address, and the one that stands for its person.
 #[derive(Debug)]
-pub(super) struct Person {
+pub(crate) struct Person {
     written: Address,
     known_as: Address,
 }
@@ -27,47 +27,47 @@ pub(super) struct Person {
 /// Has both addresses of each person, because a channel may link them during an upload. They are
 /// nearly always the same.
 #[derive(Debug, Default)]
-pub(super) struct PersonSet(FxHashSet<Address>);
+pub(crate) struct PersonSet(FxHashSet<Address>);
 
 /// What a batch has taken so far, as far as it needs that to judge further rows.
 #[derive(Debug, Default)]
-pub(super) struct TakenRows {
+pub(crate) struct TakenRows {
     /// Filled if the batch skips all further rows of a person.
-    pub(super) people: PersonSet,
+    pub(crate) people: PersonSet,
     /// Filled if the batch skips only identical messages. A million take about 36 MB.
     messages: FxHashSet<(u64, u64)>,
-    pub(super) declined: DeclinedPeople,
+    pub(crate) declined: DeclinedPeople,
 }
 
 impl Person {
     /// Returns the number by which a check knows the person. It takes less memory than an address.
-    pub(super) fn key(&self) -> u64 {
+    pub(crate) fn key(&self) -> u64 {
         self.known_as.stable_hash()
     }
 
     /// Like an opt-out, a no also covers the notations that only probably belong to the person.
-    pub(super) fn consent_keys(&self) -> [u64; 2] {
+    pub(crate) fn consent_keys(&self) -> [u64; 2] {
         [&self.written, &self.known_as].map(|address| address.consent_key().stable_hash())
     }
 
     /// Also returns the key that the person had before their address was linked to another.
-    pub(super) fn keys(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = u64> {
         let unlinked = (self.written != self.known_as).then(|| self.written.stable_hash());
         std::iter::once(self.key()).chain(unlinked)
     }
 }
 
 impl PersonSet {
-    pub(super) fn contains(&self, person: &Person) -> bool {
+    pub(crate) fn contains(&self, person: &Person) -> bool {
         self.0.contains(&person.known_as)
             || (person.written != person.known_as && self.0.contains(&person.written))
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub(super) fn add(&mut self, people: impl IntoIterator<Item = Person>) {
+    pub(crate) fn add(&mut self, people: impl IntoIterator<Item = Person>) {
         for person in people {
             if person.written != person.known_as {
                 self.0.insert(person.written);
@@ -79,13 +79,13 @@ impl PersonSet {
 
 impl TakenRows {
     /// Returns `false` if the person of a message has the same message already.
-    pub(super) fn add_message(&mut self, message: &Message) -> bool {
+    pub(crate) fn add_message(&mut self, message: &Message) -> bool {
         self.messages.insert(hashes(message))
     }
 }
 
 impl Batches {
-    pub(super) async fn people(
+    pub(crate) async fn people(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -99,7 +99,7 @@ impl Batches {
     }
 
     /// Returns a person for each row that could be parsed.
-    pub(super) async fn people_of(
+    pub(crate) async fn people_of(
         &self,
         account: AccountId,
         rows: &[UploadRow],

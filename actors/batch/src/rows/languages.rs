@@ -8,9 +8,9 @@ use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use super::refused::RefusedRow;
 use crate::Batches;
 use crate::definition::store;
-use crate::refused::RefusedRow;
 use zajil_actors_reading::wording::LANGUAGE_FIELD;
 use zajil_model::batch::{BatchRecord, BatchText};
 
@@ -26,7 +26,7 @@ impl Batches {
 }
 
 /// Fails if rows were refused for their translation, and names their cells.
-pub(super) fn check_translations(text: &BatchText, refused: &[RefusedRow]) -> Result<(), Problem> {
+pub(crate) fn check_translations(text: &BatchText, refused: &[RefusedRow]) -> Result<(), Problem> {
     let mut errors = refused.iter().flat_map(|row| &row.errors);
     let error = errors.find(|error| error.field() == Some(LANGUAGE_FIELD));
     let Some((error, column)) = error.zip(text.language_column()) else {

@@ -8,7 +8,7 @@ use zajil_model::problem::{self, Problem};
 
 /// Only a row of a file is refused for its time zone, because its sender can correct it. The
 /// import of a contact has warned that the phone number decides instead.
-pub(super) fn zone_of(
+pub(crate) fn zone_of(
     record: &BatchRecord,
     row: &NewRow,
     source: &RowSource,

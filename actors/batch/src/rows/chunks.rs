@@ -5,7 +5,7 @@ use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, RequestI
 use zajil_model::message::{Chunk, Message, Queue};
 use zajil_storage::StoreError;
 
-use crate::row_conversion::RowCohorts;
+use super::conversion::RowCohorts;
 use crate::types::BatchPorts;
 
 /// Maximum size of a chunk: messages that are stored together as one record
@@ -20,7 +20,7 @@ type Group = (Option<Cohort>, Vec<Message>);
 
 /// Creates a chunk of a part with new ids, and returns it with the epoch of these ids. `from` is
 /// the first row of the block.
-pub(super) async fn chunk(
+pub(crate) async fn chunk(
     ports: &BatchPorts,
     (account, batch): (AccountId, BatchId),
     instance: InstanceId,
@@ -42,12 +42,12 @@ pub(super) async fn chunk(
     Ok((chunk, epoch))
 }
 
-pub(super) fn request_id(batch: BatchId, first_row: u64) -> RequestId {
+pub(crate) fn request_id(batch: BatchId, first_row: u64) -> RequestId {
     RequestId(u128::from(batch.get()) << 64 | u128::from(first_row))
 }
 
 /// Splits numbered rows into groups. Also returns the numbers, in the order of the groups.
-pub(super) fn groups(
+pub(crate) fn groups(
     mut rows: Vec<(u64, Message)>,
     cohorts: &RowCohorts,
 ) -> (Vec<u64>, Vec<Group>) {

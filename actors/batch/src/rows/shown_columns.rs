@@ -12,8 +12,8 @@ use zajil_model::id::AccountId;
 use zajil_model::message::Message;
 use zajil_tasks::boxed;
 
+use super::cells::Cells;
 use crate::Batches;
-use crate::cells::Cells;
 use crate::types::BatchError;
 use zajil_actors_reading::{RowSource, Wording};
 use zajil_model::batch::BatchRecord;
@@ -55,7 +55,7 @@ impl Batches {
     }
 
     /// Whether a batch of the audience took contacts, itself or through any number of follow-ups.
-    pub(super) async fn follows_contacts(
+    pub(crate) async fn follows_contacts(
         &self,
         account: AccountId,
         audience: &Audience,

@@ -10,31 +10,31 @@ use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
+use super::people::Person;
 use crate::Batches;
-use crate::people::Person;
 use zajil_actors_reading::UploadRow;
 use zajil_model::batch::BatchRecord;
 
 /// A row that says no.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct DeclinedRow {
-    pub(super) recipient: Address,
-    pub(super) scope: OptOutScope,
-    pub(super) row: u64,
-    pub(super) line: Option<u64>,
+    pub(crate) recipient: Address,
+    pub(crate) scope: OptOutScope,
+    pub(crate) row: u64,
+    pub(crate) line: Option<u64>,
     /// Whether an earlier row of the person had become a message of this batch.
-    pub(super) has_message: bool,
-    pub(super) origin_at: Option<Timestamp>,
+    pub(crate) has_message: bool,
+    pub(crate) origin_at: Option<Timestamp>,
 }
 
 /// The row of each person's first no, by [`Person::consent_keys`]. A million take about 36 MB, as
 /// they would if they were recipients.
 #[derive(Debug, Default)]
-pub(super) struct DeclinedPeople(FxHashMap<u64, u64>);
+pub(crate) struct DeclinedPeople(FxHashMap<u64, u64>);
 
 impl DeclinedRow {
     /// `from` is the number of the first row.
-    pub(super) fn among(from: u64, rows: &[UploadRow]) -> Vec<Self> {
+    pub(crate) fn among(from: u64, rows: &[UploadRow]) -> Vec<Self> {
         let declined = |(number, UploadRow { source, .. }): (u64, &UploadRow)| {
             let (recipient, scope) = source.says_no.clone()?;
             Some(Self {
@@ -51,7 +51,7 @@ impl DeclinedRow {
 }
 
 impl DeclinedPeople {
-    pub(super) fn add(&mut self, people: &[(u64, Person)]) {
+    pub(crate) fn add(&mut self, people: &[(u64, Person)]) {
         for (row, person) in people {
             for key in person.consent_keys() {
                 self.0.entry(key).or_insert(*row);
@@ -59,11 +59,11 @@ impl DeclinedPeople {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn first_row(&self, person: &Person) -> Option<u64> {
+    pub(crate) fn first_row(&self, person: &Person) -> Option<u64> {
         let keys = (!self.0.is_empty()).then(|| person.consent_keys())?;
         keys.iter().filter_map(|key| self.0.get(key)).min().copied()
     }
@@ -71,7 +71,7 @@ impl DeclinedPeople {
 
 impl Batches {
     /// Returns everybody whose stored no covers the batch.
-    pub(super) async fn declined_people(
+    pub(crate) async fn declined_people(
         &self,
         record: &BatchRecord,
     ) -> Result<DeclinedPeople, StoreError> {
@@ -89,7 +89,7 @@ impl Batches {
     }
 
     /// Returns the people whose no covers the batch, each with the number of their row.
-    pub(super) async fn declining(
+    pub(crate) async fn declining(
         &self,
         record: &BatchRecord,
         rows: &[DeclinedRow],

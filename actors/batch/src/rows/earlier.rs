@@ -9,14 +9,14 @@ use zajil_model::problem::{Problem, ProblemCode};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
+use super::refused::RefusedRow;
 use crate::definition::store::{ACCOUNTS, BATCHES, PROGRESS};
-use crate::refused::RefusedRow;
 use zajil_actors_reading::RowSource;
 use zajil_model::batch::BatchRecord;
 
 /// The sentences are where Zajil 0.4 has stored them, and their codes are beside them.
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredRefusedRow {
+pub(crate) struct StoredRefusedRow {
     row: u64,
     /// The path of each field, with the sentences about that field.
     errors: Vec<(String, Vec<String>)>,

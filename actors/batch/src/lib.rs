@@ -63,7 +63,6 @@ pub mod replace;
 pub mod restore;
 pub mod retry;
 pub mod review;
-mod row_lookup;
 pub mod rows;
 pub mod totals;
 mod turn;

@@ -30,6 +30,7 @@ use zajil_model::batch::BatchRecord;
 mod contact;
 mod gaps;
 pub(crate) mod history;
+pub(crate) mod test_rows;
 
 /// Judges rows of one batch.
 pub(crate) struct RowJudge<'a> {

@@ -6,9 +6,9 @@ use zajil_model::problem;
 use zajil_storage::MessageRecord;
 use zajil_tasks::boxed;
 
+use super::RowJudge;
 use crate::Batches;
 use crate::rows::list_order::row_of;
-use crate::turn::RowJudge;
 use crate::types::BatchError;
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;

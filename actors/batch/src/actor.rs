@@ -24,10 +24,10 @@ use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use crate::check::RunningCheck;
-use crate::events::BatchReports;
 use crate::job::BatchJob;
 use crate::order::task::OrderTask;
-use crate::outlook::Outlooks;
+use crate::results::events::BatchReports;
+use crate::results::outlook::Outlooks;
 use crate::review::{ReviewTimes, read_review};
 use crate::rows::counts::{settled, unsettled};
 use crate::types::{BatchError, BatchPorts};

@@ -19,7 +19,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use crate::actor::{BatchActor, BatchMsg};
 use crate::definition::store;
-use crate::forecast::latest;
+use crate::results::forecast::latest;
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{SAMPLES, Samples};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};

@@ -19,7 +19,8 @@ use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 
-use crate::forecast::Prospects;
+use crate::results::forecast::Prospects;
+use crate::results::zones::{ZoneRows, zone_rows};
 use crate::rows::conversion::{RowConverter, channels, check_columns};
 use crate::rows::declined::DeclinedRow;
 use crate::rows::languages::check_translations;
@@ -28,7 +29,6 @@ use crate::rows::people::{Person, PersonSet, TakenRows};
 use crate::rows::refusal_counts::RefusalCounts;
 use crate::rows::refused::RefusedRow;
 use crate::types::{BatchError, NewBatch};
-use crate::zones::{ZoneRows, zone_rows};
 use crate::{Batches, SHOWN_REFUSALS};
 use zajil_actors_reading::{UploadRow, Wording};
 use zajil_model::batch::{BatchRecord, Progress};

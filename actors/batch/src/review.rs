@@ -16,7 +16,7 @@ use zajil_tasks::{boxed, join_all, try_join_all};
 
 use crate::Batches;
 use crate::command::JOB_TIMEOUT;
-use crate::listing::CONCURRENT_READS;
+use crate::results::listing::CONCURRENT_READS;
 use crate::types::{BatchError, BatchPorts, BatchUpdate};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;

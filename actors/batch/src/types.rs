@@ -36,10 +36,10 @@ use zajil_storage::{
 use zajil_tasks::Tasks;
 
 use crate::check::CheckProgress;
-use crate::events::BatchEvents;
 use crate::order::OrderPorts;
+use crate::results::events::BatchEvents;
+use crate::results::zones::ZoneRows;
 use crate::upload::UploadReport;
-use crate::zones::ZoneRows;
 use zajil_model::batch::{BatchRecord, BatchText, Duplicates, Progress};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]

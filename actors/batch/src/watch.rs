@@ -18,7 +18,7 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, Table, Totals};
 
-use crate::outlook::{Outlooks, with_held_languages};
+use crate::results::outlook::{Outlooks, with_held_languages};
 use zajil_model::batch::BatchRecord;
 
 /// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They

@@ -58,7 +58,7 @@ requests! {
     instance::commands::device_call::CallDevice,
     instance::commands::unlink::UnlinkDevice,
     key_quota::check::CheckQuota,
-    batch::get::GetBatch,
+    batch::results::get::GetBatch,
     batch::command::RunBatchCommand,
     batch::remote_upload::AppendBatchRows,
     instance::commands::parts::PartAppended,

@@ -17,7 +17,7 @@ use super::Reports;
 use super::kept::{EARLIER, EARLIER_SIMULATED, KEPT_DAYS};
 use crate::batch::BatchRecord;
 use crate::batch::definition::store::BATCHES;
-use crate::batch::totals::TOTALS;
+use crate::batch::results::totals::TOTALS;
 use crate::migration_record::{EARLIER_TOTALS, has_finished};
 use crate::rows::SCAN_ROWS;
 

@@ -88,7 +88,7 @@ impl BatchReporter {
     }
 }
 
-pub(super) struct BatchReports {
+pub(crate) struct BatchReports {
     /// Messages by status, as last counted.
     counts: Option<StatusCounts>,
     skipped: u64,
@@ -98,7 +98,7 @@ pub(super) struct BatchReports {
 }
 
 impl BatchReports {
-    pub(super) const fn new(now: Mono) -> Self {
+    pub(crate) const fn new(now: Mono) -> Self {
         Self {
             counts: None,
             skipped: 0,
@@ -110,7 +110,7 @@ impl BatchReports {
 
     /// Adopts new counts. Returns an event if there is progress and [`PROGRESS_INTERVAL`] has
     /// passed since the last event.
-    pub(super) fn on_counted(
+    pub(crate) fn on_counted(
         &mut self,
         totals: &Totals,
         record: &BatchRecord,
@@ -138,7 +138,7 @@ impl BatchReports {
     }
 
     /// `total` is the number of the batch's messages.
-    pub(super) fn event(&self, record: &BatchRecord, is_start: bool, total: u64) -> AccountEvent {
+    pub(crate) fn event(&self, record: &BatchRecord, is_start: bool, total: u64) -> AccountEvent {
         AccountEvent::Batch(Box::new(BatchReport {
             batch: record.id,
             state: record.life().state,

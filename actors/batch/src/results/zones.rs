@@ -30,21 +30,21 @@ pub struct ZoneRows {
 
 /// Empty for a batch without sending hours.
 #[derive(Debug, Default)]
-pub(super) struct UnsettledZones {
-    pub(super) rows: Vec<ZoneRows>,
-    pub(super) parts: FxHashMap<InstanceId, PartZones>,
+pub(crate) struct UnsettledZones {
+    pub(crate) rows: Vec<ZoneRows>,
+    pub(crate) parts: FxHashMap<InstanceId, PartZones>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct PartZones {
-    pub(super) rows: Vec<(Option<LocalHours>, u64)>,
+pub(crate) struct PartZones {
+    pub(crate) rows: Vec<(Option<LocalHours>, u64)>,
     /// Number of rows in closed zones, and when the first of these opens.
-    pub(super) closed: Option<(u64, Timestamp)>,
-    pub(super) closed_zones: BTreeSet<Option<Zone>>,
+    pub(crate) closed: Option<(u64, Timestamp)>,
+    pub(crate) closed_zones: BTreeSet<Option<Zone>>,
 }
 
 impl UnsettledZones {
-    pub(super) fn new(record: &BatchRecord, totals: &Totals, at: Timestamp) -> Self {
+    pub(crate) fn new(record: &BatchRecord, totals: &Totals, at: Timestamp) -> Self {
         let Some(hours) = record
             .rules
             .hours
@@ -96,7 +96,7 @@ impl UnsettledZones {
 }
 
 /// Returns the largest zone first. Rows without a zone count for that of the sending hours.
-pub(super) fn zone_rows(
+pub(crate) fn zone_rows(
     record: &BatchRecord,
     counts: &BTreeMap<Option<Zone>, u64>,
     at: Timestamp,

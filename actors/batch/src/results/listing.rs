@@ -9,9 +9,9 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{StatusCounts, StoreError};
 use zajil_tasks::boxed;
 
+use super::outlook::read_senders;
 use crate::Batches;
 use crate::definition::store;
-use crate::outlook::read_senders;
 use crate::types::BatchError;
 use zajil_model::batch::{BatchRecord, Sender};
 
@@ -25,7 +25,7 @@ const MAX_SEARCHED: usize = 1_000;
 const MAX_UNFINISHED: usize = 1_000;
 
 /// Batches that are read at the same time, so that one request does not flood the database.
-pub(super) const CONCURRENT_READS: usize = 32;
+pub(crate) const CONCURRENT_READS: usize = 32;
 
 /// Which batches a list shows.
 #[derive(Debug)]
@@ -143,7 +143,7 @@ impl Batches {
     }
 
     /// Reads the batches that have not ended.
-    pub(super) async fn unfinished(
+    pub(crate) async fn unfinished(
         &self,
         account: AccountId,
     ) -> Result<Vec<BatchRecord>, StoreError> {
@@ -154,7 +154,7 @@ impl Batches {
 
     /// Reads the batches that have not ended, or that plan a retry. Skips a damaged row, so that it
     /// hides no other.
-    pub(super) async fn active_records(
+    pub(crate) async fn active_records(
         &self,
         account: AccountId,
     ) -> Result<Vec<BatchRecord>, StoreError> {

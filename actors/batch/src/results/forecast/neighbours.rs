@@ -17,7 +17,7 @@ use zajil_tasks::{boxed, try_join_all};
 
 use super::latest::MAX_AGE_SCHEDULED;
 use crate::Batches;
-use crate::outlook::Outlooks;
+use crate::results::outlook::Outlooks;
 use crate::types::{BatchError, BatchPorts};
 use zajil_model::batch::BatchRecord;
 

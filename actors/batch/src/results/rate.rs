@@ -14,7 +14,7 @@ const MIN_SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Measures messages per second from occasional samples.
 #[derive(Debug, Default)]
-pub(super) struct RateMeter {
+pub(crate) struct RateMeter {
     /// Number of settled messages by time: at most `RATE_PERIOD / MIN_SAMPLE_INTERVAL + 2` samples.
     samples: VecDeque<(Mono, u64)>,
 }
@@ -22,7 +22,7 @@ pub(super) struct RateMeter {
 impl RateMeter {
     /// Adds a sample: the number of messages that are settled now. Ignores drafts, because the time
     /// before the start would lower the rate of the first minute.
-    pub(super) fn note(&mut self, state: BatchState, now: Mono, settled: u64) {
+    pub(crate) fn note(&mut self, state: BatchState, now: Mono, settled: u64) {
         if state == BatchState::Draft {
             return;
         }
@@ -44,7 +44,7 @@ impl RateMeter {
         }
     }
 
-    pub(super) fn rate(&self, now: Mono) -> f64 {
+    pub(crate) fn rate(&self, now: Mono) -> f64 {
         let (Some(first), Some(last)) = (self.samples.front(), self.samples.back()) else {
             return 0.0;
         };

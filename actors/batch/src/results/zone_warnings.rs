@@ -7,7 +7,7 @@ use zajil_model::people::zone::Zone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use crate::zones::ZoneRows;
+use super::zones::ZoneRows;
 use zajil_model::batch::BatchRecord;
 
 /// `zones` count all rows, and `people` are some of them.

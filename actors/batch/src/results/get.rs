@@ -11,10 +11,10 @@ use zajil_model::reports::failure_counts::FailureCounts;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use crate::forecast::Prospects;
+use super::forecast::Prospects;
+use super::zones::UnsettledZones;
 use crate::rows::counts::settled;
 use crate::types::{BatchError, BatchFailure, BatchView};
-use crate::zones::UnsettledZones;
 use crate::{BatchShared, Batches};
 
 owner_request!(
@@ -44,7 +44,7 @@ impl Batches {
         shard_router.execute(id.shard(), request, self).await?
     }
 
-    pub(super) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {
+    pub(crate) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {
         let record = shared.record();
         // In this order, no row counts both as unsettled and as used of a limit.
         let prospects = Prospects::ask(&self.0.ports, &record).await?;
@@ -102,7 +102,7 @@ impl Batches {
         })
     }
 
-    pub(super) async fn failures(
+    pub(crate) async fn failures(
         &self,
         counts: &FailureCounts,
     ) -> Result<Vec<BatchFailure>, StoreError> {

@@ -13,8 +13,8 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use super::outlook::{Outlooks, read_senders};
 use crate::Batches;
-use crate::outlook::{Outlooks, read_senders};
 use crate::rows::counts::unsettled;
 use crate::types::BatchError;
 use zajil_model::batch::BatchRecord;

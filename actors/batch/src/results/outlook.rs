@@ -13,24 +13,24 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
+use super::zones::UnsettledZones;
 use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts, PartWait};
-use crate::zones::UnsettledZones;
 use zajil_model::batch::BatchRecord;
 
 /// The outlooks of the instances that exist and have responded.
 #[derive(Debug, Default)]
-pub(super) struct Outlooks(pub(super) Vec<(Arc<Instance>, PartOutlook)>);
+pub(crate) struct Outlooks(pub(crate) Vec<(Arc<Instance>, PartOutlook)>);
 
 impl Outlooks {
-    pub(super) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
+    pub(crate) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
         if record.life().state.is_ended() {
             return Ok(Self::default());
         }
         Ok(Self::ask_of(ports, record, read_senders(record, ports).await?).await)
     }
 
-    pub(super) async fn ask_of(
+    pub(crate) async fn ask_of(
         ports: &BatchPorts,
         record: &BatchRecord,
         senders: Vec<Arc<Instance>>,
@@ -61,7 +61,7 @@ impl Outlooks {
         Self(join_all(asked).await.into_iter().flatten().collect())
     }
 
-    pub(super) fn waiting(
+    pub(crate) fn waiting(
         &self,
         record: &BatchRecord,
         totals: &Totals,
@@ -130,7 +130,7 @@ impl Outlooks {
         parts.filter(|part| part.rows > 0).collect()
     }
 
-    pub(super) fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
+    pub(crate) fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
         self.0.iter().find(|(instance, _)| instance.id == id)
     }
 }
@@ -151,7 +151,7 @@ impl PartWait {
 }
 
 /// Returns the outlook of a part, and those of its held languages that have unsettled rows.
-pub(super) fn with_held_languages<'a>(
+pub(crate) fn with_held_languages<'a>(
     outlook: &'a PartOutlook,
     instance: InstanceId,
     totals: &'a Totals,
@@ -214,7 +214,7 @@ fn wait_at(record: &BatchRecord, position: Position) -> Option<WaitStatus> {
 }
 
 /// Reads the instances that still exist with one request, in the order of the senders.
-pub(super) async fn read_senders(
+pub(crate) async fn read_senders(
     record: &BatchRecord,
     ports: &BatchPorts,
 ) -> Result<Vec<Arc<Instance>>, BatchError> {

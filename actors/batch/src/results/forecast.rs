@@ -18,26 +18,26 @@ use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 use zajil_tasks::boxed;
 
+use super::outlook::{Outlooks, read_senders, with_held_languages};
+use super::zones::UnsettledZones;
 use crate::Batches;
-use crate::outlook::{Outlooks, read_senders, with_held_languages};
 use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts};
-use crate::zones::UnsettledZones;
 use zajil_model::batch::BatchRecord;
 
-pub(super) mod latest;
-pub(super) mod neighbours;
+pub(crate) mod latest;
+pub(crate) mod neighbours;
 
 /// What decides the end of a batch, besides its rows.
 #[derive(Debug, Default)]
-pub(super) struct Prospects {
-    pub(super) outlooks: Outlooks,
+pub(crate) struct Prospects {
+    pub(crate) outlooks: Outlooks,
     /// The businesses whose daily limit counts the rows, each with that count if it is known.
     shared: FxHashMap<Business, Option<FirstContactUsage>>,
 }
 
 impl Prospects {
-    pub(super) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
+    pub(crate) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
         if record.life().state.is_ended() {
             return Ok(Self::default());
         }
@@ -58,7 +58,7 @@ impl Prospects {
     }
 
     /// The lowest, if the instances belong to several businesses.
-    pub(super) fn daily_limit(&self) -> Option<u32> {
+    pub(crate) fn daily_limit(&self) -> Option<u32> {
         let shared = self.shared.values().flatten().copied();
         let own = self.outlooks.0.iter().filter_map(|(_, own)| own.people);
         shared.chain(own).map(|usage| usage.limit).min()
@@ -66,7 +66,7 @@ impl Prospects {
 
     /// Nothing is known of a batch that has ended, or was paused on purpose.
     #[boxed]
-    pub(super) async fn forecast(
+    pub(crate) async fn forecast(
         &self,
         batches: &Batches,
         record: &BatchRecord,

@@ -8,9 +8,9 @@ use zajil_model::message::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
 use zajil_tasks::{boxed, join_all};
 
+use super::listing::CONCURRENT_READS;
 use crate::Batches;
 use crate::definition::store;
-use crate::listing::CONCURRENT_READS;
 use zajil_model::batch::BatchRecord;
 
 impl Batches {

@@ -17,9 +17,9 @@ use zajil_storage::{MessageQueries, MessageRecord, WriteResult};
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::copy::{CopiedRow, CopyRows};
 use crate::definition::{notify, store};
 use crate::types::BatchError;
+use crate::upload::copy::{CopiedRow, CopyRows};
 use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::BatchRecord;
 

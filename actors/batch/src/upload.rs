@@ -5,6 +5,9 @@
 //! cases, a client can resume an interrupted upload, or repeat it from the beginning. The messages
 //! that one instance sends for the batch are a *part* of it.
 
+pub mod copy;
+pub(crate) mod preview;
+pub mod remote;
 mod report;
 mod resume;
 mod withdraw;
@@ -28,7 +31,6 @@ use zajil_storage::{RowKey, StoreError};
 use zajil_transport::TransportFactory;
 
 use crate::audience::excluded::Excluded;
-use crate::copy::{self, CopiedRow};
 use crate::definition::store;
 use crate::rows::conversion::{ConvertedRows, RowConverter, channels, check_columns};
 use crate::rows::declined::DeclinedRow;
@@ -38,6 +40,7 @@ use crate::rows::receipts::Receipt;
 use crate::rows::refusal_counts::RefusalCounts;
 use crate::rows::refused::RefusedRow;
 use crate::types::{BatchError, BatchPorts};
+use crate::upload::copy::{self, CopiedRow};
 use crate::{BatchHandle, BatchShared, Batches};
 pub use report::UploadReport;
 use withdraw::MessageIndex;

@@ -7,8 +7,8 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 use zajil_tasks::boxed;
 
+use super::{LocalUpload, UploadProgress, Uploader};
 use crate::types::BatchError;
-use crate::upload::{LocalUpload, UploadProgress, Uploader};
 use crate::{Batches, SHOWN_REFUSALS};
 use zajil_actors_reading::UploadRow;
 
@@ -95,7 +95,7 @@ impl Batches {
         }
     }
 
-    pub(super) async fn begin_upload(
+    pub(crate) async fn begin_upload(
         &self,
         account: AccountId,
         id: BatchId,
@@ -105,7 +105,7 @@ impl Batches {
         self.begin_upload_by(client, account, id).await
     }
 
-    pub(super) async fn begin_upload_by(
+    pub(crate) async fn begin_upload_by(
         &self,
         uploader: Uploader,
         account: AccountId,

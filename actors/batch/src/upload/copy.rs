@@ -50,7 +50,7 @@ owner_request!(
     }
 );
 
-pub(super) fn convert(
+pub(crate) fn convert(
     record: &BatchRecord,
     before: Progress,
     rows: Vec<CopiedRow>,

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use zajil_actors::batch::restore::has_end_by;
+use zajil_actors::batch::commands::restore::has_end_by;
 use zajil_model::time::clock_watch::MAX_STOP;
 use zajil_model::time::clock_watch::steady::{PROBATION, Reading, SteadyTime};
 use zajil_model::time::{Clock, Mono, Timestamp};

@@ -24,11 +24,11 @@ use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use crate::check::RunningCheck;
-use crate::job::BatchJob;
+use crate::commands::job::BatchJob;
+use crate::commands::review::{ReviewTimes, read_review};
 use crate::order::task::OrderTask;
 use crate::results::events::BatchReports;
 use crate::results::outlook::Outlooks;
-use crate::review::{ReviewTimes, read_review};
 use crate::rows::counts::{settled, unsettled};
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{BatchWatch, Samples};

@@ -12,7 +12,7 @@ use zajil_storage::StoreError;
 
 use super::Engine;
 use crate::batch::BatchError;
-use crate::batch::command::RunBatchCommand;
+use crate::batch::commands::command::RunBatchCommand;
 use crate::directory::DirectoryError;
 use crate::rows::read_all;
 use crate::runtime::barrier_log::BarrierReader;

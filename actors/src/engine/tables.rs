@@ -64,7 +64,7 @@ const GROUPS: &[(Carry, &[(Declaration, Owner)])] = &[
         &[(directory::accounts::ACCOUNTS.declaration, BILLING)],
     ),
     (
-        Carry::Merged(batch::restore::merge),
+        Carry::Merged(batch::commands::restore::merge),
         &[(batch::definition::store::BATCHES.declaration, InPartition)],
     ),
     (
@@ -323,7 +323,7 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
         Nobody,
     ),
     (batch::rows::refused::EXPIRED.declaration, InPartition),
-    (batch::restore::MARKED.declaration, Nobody),
+    (batch::commands::restore::MARKED.declaration, Nobody),
     (batch::retry::cancel::CANCELS.declaration, InValue),
     (batch::results::totals::COPIED.declaration, InPartition),
     (batch::watch::SAMPLES.declaration, InPartition),

@@ -14,7 +14,7 @@ use zajil_storage::{
 };
 
 use super::{Restore, RestoreError};
-use crate::batch::restore::{MARKED, mark_unconfirmed};
+use crate::batch::commands::restore::{MARKED, mark_unconfirmed};
 use crate::contacts::restore::contact_of;
 use crate::contacts::rows::partitions::FIRST;
 use crate::instance::restore_hold::REPORTS;

@@ -12,8 +12,8 @@ use zajil_model::problem;
 use zajil_storage::{StoreError, WriteResult};
 
 use super::{BatchActor, BatchActorState, BatchMsg};
+use crate::commands::job::BatchJob;
 use crate::definition::{notify, store};
-use crate::job::BatchJob;
 use crate::types::BatchError;
 use crate::watch::SAMPLES;
 

@@ -12,7 +12,7 @@ use zajil_storage::RowWrite;
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
+use crate::commands::command::JOB_TIMEOUT;
 use crate::definition::provenance::{PROVENANCE, Provenance};
 use crate::retry::RetryPlan;
 use crate::rows::conversion::check_columns;
@@ -139,7 +139,7 @@ owner_request!(
         id: BatchId,
         order: Order,
         /// The number of commands that the batch had when the caller read it, as in
-        /// [`RunBatchCommand::after`](crate::command::RunBatchCommand::after).
+        /// [`RunBatchCommand::after`](crate::commands::command::RunBatchCommand::after).
         after: u64,
     }
 

@@ -12,8 +12,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate};
 use zajil_model::batch::BatchRecord;

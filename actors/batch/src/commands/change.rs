@@ -9,8 +9,8 @@ use zajil_model::problem;
 use zajil_storage::TotalsFilter;
 use zajil_tasks::boxed;
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::types::{BatchError, BatchUpdate};
 use zajil_model::batch::BatchRecord;
 use zajil_model::batch::machine::Event;

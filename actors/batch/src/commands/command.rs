@@ -12,9 +12,9 @@ use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError};
 use zajil_tasks::boxed;
 
+use super::job::BatchJob;
 use crate::Batches;
 use crate::definition::store;
-use crate::job::BatchJob;
 use crate::types::{BatchError, BatchUpdate};
 use zajil_model::batch::BatchRecord;
 
@@ -24,7 +24,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Time limit of a request that passes a job to the actor of a batch. It leaves time for a takeover
 /// of the shard before [`COMMAND_TIMEOUT`] begins.
-pub(super) const JOB_TIMEOUT: Duration = Duration::from_secs(25);
+pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Maximum number of attempts to reach the actor of a batch. An attempt fails if the actor is just
 /// stopping.
@@ -175,7 +175,7 @@ impl Batches {
     }
 
     /// Passes an event to the actor of a batch that has executed at least `after` commands.
-    pub(super) async fn submit(
+    pub(crate) async fn submit(
         &self,
         batch: (AccountId, BatchId),
         after: u64,
@@ -186,7 +186,7 @@ impl Batches {
 
     /// Like [`Self::submit`], with rows that are written together with the changed batch.
     #[boxed]
-    pub(super) async fn submit_with(
+    pub(crate) async fn submit_with(
         &self,
         (account, id): (AccountId, BatchId),
         after: u64,
@@ -233,7 +233,7 @@ impl Batches {
         Err(problem::batch_silent().into())
     }
 
-    pub(super) async fn ask_owner<R>(
+    pub(crate) async fn ask_owner<R>(
         &self,
         id: BatchId,
         request: R,

@@ -6,8 +6,8 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::types::{BatchError, BatchUpdate};
 use zajil_model::batch::machine::Event;
 

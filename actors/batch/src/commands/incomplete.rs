@@ -1,8 +1,8 @@
-//! Marks a batch while the rows of its [order](super::order) are copied into it, so that no node
+//! Marks a batch while the rows of its [order](crate::order) are copied into it, so that no node
 //! takes it for a whole one.
 //!
 //! With the mark, the batch also stores the sources of the audience, against which it later
-//! [checks](super::check) its rows.
+//! [checks](crate::check) its rows.
 
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
@@ -10,8 +10,8 @@ use zajil_model::batch::machine::CopyMark;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_tasks::boxed;
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::definition::notify;
 use crate::types::{BatchError, BatchUpdate, BatchView};
 use zajil_model::batch::BatchRecord;
@@ -38,7 +38,7 @@ impl Batches {
     /// Removes the mark of a copy that has added no row, and forgets its sources. `record` is the
     /// batch as it was before the copy.
     #[boxed]
-    pub(super) async fn undo_copy(
+    pub(crate) async fn undo_copy(
         &self,
         record: &BatchRecord,
         audience: &Audience,

@@ -1,7 +1,7 @@
 //! Gives a draft another text, audience or exclusion, by replacing it with a new batch.
 //!
 //! A row is a message in the log, with its text filled in, so all rows change. The new batch has an
-//! [order](super::order) with three steps, and at no moment can both batches send:
+//! [order](crate::order) with three steps, and at no moment can both batches send:
 //!
 //! 1. The new batch is filled. It is marked as unfinished, so it cannot be started.
 //! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile. Its
@@ -20,8 +20,8 @@ use zajil_model::problem::{self};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate, BatchView};
 use zajil_model::batch::BatchRecord;
@@ -63,7 +63,7 @@ impl Batches {
     /// # Errors
     /// `NotPossible` if the old batch stays: it has begun or changed, or nobody would be left.
     #[boxed]
-    pub(super) async fn displace(
+    pub(crate) async fn displace(
         &self,
         new: &BatchRecord,
         old: Predecessor,
@@ -90,7 +90,7 @@ impl Batches {
 
     /// Returns a batch, or the one that has taken its place. So an audience that names a draft
     /// still means the same campaign after a change of that draft.
-    pub(super) async fn current_record(
+    pub(crate) async fn current_record(
         &self,
         account: AccountId,
         id: BatchId,
@@ -104,7 +104,7 @@ impl Batches {
 
     /// The third step, for a batch whose order is not stored.
     #[boxed]
-    pub(super) async fn take_over(
+    pub(crate) async fn take_over(
         &self,
         new: &BatchRecord,
         start_at: Option<Timestamp>,

@@ -14,8 +14,8 @@ use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_tasks::{boxed, join_all, try_join_all};
 
+use super::command::JOB_TIMEOUT;
 use crate::Batches;
-use crate::command::JOB_TIMEOUT;
 use crate::results::listing::CONCURRENT_READS;
 use crate::types::{BatchError, BatchPorts, BatchUpdate};
 use zajil_model::batch::BatchRecord;
@@ -30,8 +30,8 @@ const CHANNEL_INTERVAL: Duration = Duration::from_secs(600);
 
 /// When the actor of a batch looks at its template.
 #[derive(Debug, Default)]
-pub(super) struct ReviewTimes {
-    pub(super) is_reading: bool,
+pub(crate) struct ReviewTimes {
+    pub(crate) is_reading: bool,
     /// The start of the last review, and the number of commands that the batch had then.
     last: Option<(Mono, u64)>,
     /// When the channel was last asked. The template may have changed while no actor was running.
@@ -42,7 +42,7 @@ pub(super) struct ReviewTimes {
 
 impl ReviewTimes {
     /// Returns whether to ask the channel first, if a review has to begin now.
-    pub(super) fn begin(
+    pub(crate) fn begin(
         &mut self,
         record: &BatchRecord,
         now: Timestamp,
@@ -70,7 +70,7 @@ impl ReviewTimes {
 }
 
 /// With `asks_channel`, also finds an edit that the channel has not announced.
-pub(super) async fn read_review(
+pub(crate) async fn read_review(
     ports: &BatchPorts,
     record: &BatchRecord,
     asks_channel: bool,
@@ -184,7 +184,7 @@ impl Batches {
     }
 
     /// Runs on the owner, before a batch starts or resumes.
-    pub(super) async fn review_before_sending(
+    pub(crate) async fn review_before_sending(
         &self,
         account: AccountId,
         id: BatchId,

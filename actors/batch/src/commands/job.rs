@@ -7,16 +7,16 @@ use zajil_storage::RowWrite;
 
 use crate::types::BatchError;
 
-pub(super) struct BatchJob {
-    pub(super) event: Event,
+pub(crate) struct BatchJob {
+    pub(crate) event: Event,
     /// Rows that are written together with the changed batch.
-    pub(super) other_rows: Vec<RowWrite>,
-    pub(super) reply: Option<oneshot::Sender<Result<Barrier, BatchError>>>,
+    pub(crate) other_rows: Vec<RowWrite>,
+    pub(crate) reply: Option<oneshot::Sender<Result<Barrier, BatchError>>>,
 }
 
 impl BatchJob {
     /// Sends the result to the caller. Logs the error of a job that has none.
-    pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
+    pub(crate) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self.reply, answer) {
             (Some(reply), answer) => drop(reply.send(answer)),
             (None, Err(error)) => tracing::warn!(%error, "cannot update a campaign"),

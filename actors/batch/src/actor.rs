@@ -23,13 +23,13 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
-use crate::check::RunningCheck;
 use crate::commands::job::BatchJob;
 use crate::commands::review::{ReviewTimes, read_review};
-use crate::order::task::OrderTask;
 use crate::results::events::BatchReports;
 use crate::results::outlook::Outlooks;
 use crate::rows::counts::{settled, unsettled};
+use crate::start::check::RunningCheck;
+use crate::start::order::task::OrderTask;
 use crate::types::{BatchError, BatchPorts};
 use crate::watch::{BatchWatch, Samples};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};

@@ -12,8 +12,8 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use crate::attempts::originals::OriginalSearch;
-use crate::check::EndWait;
 use crate::definition::store;
+use crate::start::check::EndWait;
 use crate::turn::RowJudge;
 use crate::{Batches, BatchesInner};
 

@@ -1,7 +1,7 @@
 //! Makes a new draft of the rows of an ended batch that can be sent again.
 //!
 //! The batch lists its [attempts](super::attempts), and that list changes together with the
-//! creation of each retry. The retry then copies its rows like any other [order](super::order).
+//! creation of each retry. The retry then copies its rows like any other [order](crate::start::order).
 
 use std::sync::Arc;
 

@@ -35,10 +35,10 @@ use zajil_storage::{
 };
 use zajil_tasks::Tasks;
 
-use crate::check::CheckProgress;
-use crate::order::OrderPorts;
 use crate::results::events::BatchEvents;
 use crate::results::zones::ZoneRows;
+use crate::start::check::CheckProgress;
+use crate::start::order::OrderPorts;
 use crate::upload::UploadReport;
 use zajil_model::batch::{BatchRecord, BatchText, Duplicates, Progress};
 

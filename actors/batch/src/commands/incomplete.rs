@@ -1,8 +1,8 @@
-//! Marks a batch while the rows of its [order](crate::order) are copied into it, so that no node
+//! Marks a batch while the rows of its [order](crate::start::order) are copied into it, so that no node
 //! takes it for a whole one.
 //!
 //! With the mark, the batch also stores the sources of the audience, against which it later
-//! [checks](crate::check) its rows.
+//! [checks](crate::start::check) its rows.
 
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};

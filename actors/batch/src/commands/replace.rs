@@ -1,7 +1,7 @@
 //! Gives a draft another text, audience or exclusion, by replacing it with a new batch.
 //!
 //! A row is a message in the log, with its text filled in, so all rows change. The new batch has an
-//! [order](crate::order) with three steps, and at no moment can both batches send:
+//! [order](crate::start::order) with three steps, and at no moment can both batches send:
 //!
 //! 1. The new batch is filled. It is marked as unfinished, so it cannot be started.
 //! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile. Its

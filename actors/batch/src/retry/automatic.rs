@@ -3,7 +3,7 @@
 //! The batch keeps its actor, and its row among the unfinished batches, as long as it plans a
 //! retry. When the retry is due, a task of the actor chooses the rows. The actor then stores the end
 //! of the plan and the new retry in one write, so neither a crash nor a cancel can come between
-//! them. The retry has an [order](crate::order), which copies its rows and starts it.
+//! them. The retry has an [order](crate::start::order), which copies its rows and starts it.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -28,7 +28,7 @@ mod findings;
 
 /// Maximum number of checks that run on a node at a time. Each needs up to 50 bytes for every row
 /// of its batch and of the earlier ones. There are several, so that a long check does not delay the start of small ones.
-pub(super) const MAX_CONCURRENT_CHECKS: usize = 4;
+pub(crate) const MAX_CONCURRENT_CHECKS: usize = 4;
 
 /// Pauses before a failed check begins again. It may read millions of rows each time.
 const AFTER_FAILURE: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(60));
@@ -71,7 +71,7 @@ owner_request!(
 );
 
 /// Dropping it ends the check.
-pub(super) struct RunningCheck {
+pub(crate) struct RunningCheck {
     /// The revision of the batch for which the check was begun.
     revision: u64,
     task: AbortOnDrop<()>,
@@ -87,7 +87,7 @@ struct Check {
 
 impl Batches {
     /// Waits a few seconds for the end of a check, and then returns the batch.
-    pub(super) async fn view_after_check(
+    pub(crate) async fn view_after_check(
         &self,
         account: AccountId,
         id: BatchId,
@@ -105,7 +105,7 @@ impl Batches {
     }
 
     /// Begins the check that the batch needs now, and ends any other.
-    pub(super) fn follow_check(&self, batch: BatchHandle, running: &mut Option<RunningCheck>) {
+    pub(crate) fn follow_check(&self, batch: BatchHandle, running: &mut Option<RunningCheck>) {
         let record = batch.shared.record();
         let (revision, is_needed) = (record.life().revision, record.awaits_check());
         running

@@ -19,10 +19,10 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 mod copy;
-pub(super) mod list;
+pub(crate) mod list;
 pub mod request;
-pub(super) mod rows;
-pub(super) mod task;
+pub(crate) mod rows;
+pub(crate) mod task;
 pub mod wait;
 
 /// What orders need of their node.

@@ -326,7 +326,7 @@ const BOOKKEEPING: &[(Declaration, Owner)] = &[
     (batch::commands::restore::MARKED.declaration, Nobody),
     (batch::retry::cancel::CANCELS.declaration, InValue),
     (batch::results::totals::COPIED.declaration, InPartition),
-    (batch::watch::SAMPLES.declaration, InPartition),
+    (batch::run::watch::SAMPLES.declaration, InPartition),
     (feed::forks::FORKS.declaration, Nobody),
     (feed::restore::KNOWN.declaration, UNTIL_RELEASE),
     (feed::restore::NOTED_UNTIL.declaration, UNTIL_RELEASE),

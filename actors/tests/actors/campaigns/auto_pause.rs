@@ -1,6 +1,6 @@
 //! A batch pauses by itself before it has used up its list.
 
-use zajil_actors::batch::watch::SAMPLES;
+use zajil_actors::batch::run::watch::SAMPLES;
 use zajil_model::batch::auto_pause::{AutoPause, PauseRule};
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;

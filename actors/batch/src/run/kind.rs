@@ -17,11 +17,11 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
 
-use crate::actor::{BatchActor, BatchMsg};
+use super::actor::{BatchActor, BatchMsg};
+use super::watch::{SAMPLES, Samples};
 use crate::definition::store;
 use crate::results::forecast::latest;
 use crate::types::{BatchError, BatchPorts};
-use crate::watch::{SAMPLES, Samples};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
 use zajil_model::batch::{BatchRecord, Progress};
 
@@ -40,7 +40,7 @@ const SEARCH_DEBOUNCE: Duration = Duration::from_millis(200);
 const MAX_FAILURES: u32 = 10;
 
 /// A batch as read from the store, with the epoch (ownership period) of its shard at that time.
-pub(super) struct LoadedBatch {
+pub(crate) struct LoadedBatch {
     epoch: Epoch,
     record: BatchRecord,
     stored: Version,
@@ -49,7 +49,7 @@ pub(super) struct LoadedBatch {
 }
 
 impl LoadedBatch {
-    pub(super) async fn load(
+    pub(crate) async fn load(
         store: &dyn RowStore,
         epoch: Epoch,
         account: AccountId,
@@ -86,7 +86,7 @@ impl LoadedBatch {
     }
 }
 
-pub(super) struct BatchKind {
+pub(crate) struct BatchKind {
     ports: BatchPorts,
     batches: Weak<BatchesInner>,
     reviews: AtomicU32,
@@ -97,7 +97,7 @@ pub(super) struct BatchKind {
 }
 
 impl BatchKind {
-    pub(super) fn new(ports: BatchPorts, batches: Weak<BatchesInner>) -> Self {
+    pub(crate) fn new(ports: BatchPorts, batches: Weak<BatchesInner>) -> Self {
         Self {
             ports,
             batches,
@@ -183,7 +183,7 @@ impl ActorKind for BatchKind {
 
 impl BatchKind {
     /// Starts the actor of a batch, unless it runs.
-    pub(super) fn open_batch(
+    pub(crate) fn open_batch(
         actors: &OwnedActors<Self>,
         loaded: Box<LoadedBatch>,
     ) -> Result<Arc<BatchHandle>, BatchError> {
@@ -202,7 +202,7 @@ impl BatchKind {
 
     /// Opens every unfinished batch that needs an actor even without a request, in some shards or in
     /// all. If a batch cannot be read, skips it until the next search.
-    pub(super) async fn open_due_batches(
+    pub(crate) async fn open_due_batches(
         actors: &OwnedActors<Self>,
         only: Option<BTreeSet<Shard>>,
     ) {
@@ -275,7 +275,7 @@ impl BatchKind {
     }
 
     /// Searches in the background for batches with work.
-    pub(super) fn search_soon(actors: &OwnedActors<Self>, shards: &[Shard]) {
+    pub(crate) fn search_soon(actors: &OwnedActors<Self>, shards: &[Shard]) {
         let mut due = actors.kind().due_shards.lock();
         let is_planned = !due.is_empty();
         due.extend(shards);

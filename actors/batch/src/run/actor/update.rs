@@ -14,8 +14,8 @@ use zajil_storage::{StoreError, WriteResult};
 use super::{BatchActor, BatchActorState, BatchMsg};
 use crate::commands::job::BatchJob;
 use crate::definition::{notify, store};
+use crate::run::watch::SAMPLES;
 use crate::types::BatchError;
-use crate::watch::SAMPLES;
 
 /// Maximum number of attempts to update the stored batch while other nodes change it.
 const MAX_UPDATE_ATTEMPTS: u32 = 5;

@@ -23,6 +23,7 @@ use zajil_storage::TotalsFilter;
 use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
+use super::watch::{BatchWatch, Samples};
 use crate::commands::job::BatchJob;
 use crate::commands::review::{ReviewTimes, read_review};
 use crate::results::events::BatchReports;
@@ -31,7 +32,6 @@ use crate::rows::counts::{settled, unsettled};
 use crate::start::check::RunningCheck;
 use crate::start::order::task::OrderTask;
 use crate::types::{BatchError, BatchPorts};
-use crate::watch::{BatchWatch, Samples};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
 use update::PendingUpdate;
 use zajil_model::batch::BatchRecord;
@@ -44,7 +44,7 @@ const MAX_QUEUED_COMMANDS: usize = 32;
 /// If the batch has no work, its actor stops after this time without requests.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(super) enum BatchMsg {
+pub(crate) enum BatchMsg {
     Command(BatchJob),
     /// Regular check, which the node requests every second.
     Tick,
@@ -55,16 +55,16 @@ pub(super) enum BatchMsg {
     Notified(BatchJob, Option<Result<Barrier, EngineError>>),
 }
 
-pub(super) struct BatchActor {
-    pub(super) ports: BatchPorts,
+pub(crate) struct BatchActor {
+    pub(crate) ports: BatchPorts,
     /// Weak, because the batches own their actors.
-    pub(super) batches: Weak<BatchesInner>,
+    pub(crate) batches: Weak<BatchesInner>,
     /// Epoch (ownership period) of the shard when the batch was read.
-    pub(super) epoch: Epoch,
-    pub(super) shared: Arc<BatchShared>,
+    pub(crate) epoch: Epoch,
+    pub(crate) shared: Arc<BatchShared>,
 }
 
-pub(super) struct BatchActorState {
+pub(crate) struct BatchActorState {
     /// Content of the batch's database row, as last read or written.
     stored: Version,
     /// An update is being stored, or instances are being notified.

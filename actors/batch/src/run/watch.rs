@@ -47,7 +47,7 @@ pub struct Samples {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct BatchWatch {
+pub(crate) struct BatchWatch {
     samples: Samples,
     /// What was stored last, and when.
     stored: Option<(Samples, Mono)>,
@@ -65,7 +65,7 @@ struct Seen {
 }
 
 impl BatchWatch {
-    pub(super) fn new(record: &BatchRecord, stored: Option<Samples>, now: Timestamp) -> Self {
+    pub(crate) fn new(record: &BatchRecord, stored: Option<Samples>, now: Timestamp) -> Self {
         let (mut watch, life) = (Self::default(), record.life());
         let paused_for = life.paused_total(now);
         match stored.filter(|stored| stored.paused_for == paused_for) {
@@ -78,7 +78,7 @@ impl BatchWatch {
     }
 
     /// Returns the write that stores the samples, if it is due. Call this after a count.
-    pub(super) fn checkpoint(
+    pub(crate) fn checkpoint(
         &mut self,
         record: &BatchRecord,
         now: Timestamp,
@@ -105,12 +105,12 @@ impl BatchWatch {
     }
 
     /// Whether the rules of a batch depend on what its instances say.
-    pub(super) const fn needs_outlooks(record: &BatchRecord) -> bool {
+    pub(crate) const fn needs_outlooks(record: &BatchRecord) -> bool {
         record.rules.auto_pause.on_restriction || record.rules.auto_pause.opt_out_percent.is_some()
     }
 
     /// Returns why the batch must pause now. What happens during a pause causes no further one.
-    pub(super) fn judge(
+    pub(crate) fn judge(
         &mut self,
         (record, channels): (&BatchRecord, &Channels),
         totals: &Totals,

@@ -14,6 +14,7 @@ use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, Inherited, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
+use zajil_model::batch::{BatchRecord, BatchText};
 use zajil_model::id::BatchId;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
@@ -21,7 +22,6 @@ use zajil_tasks::boxed;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::BatchError;
-use zajil_model::batch::{BatchRecord, BatchText};
 
 mod campaign;
 pub mod earlier;

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::{slice, vec};
 
 use rustc_hash::FxHashMap;
+use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, RowSource, UploadRow};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::batch::order::Bookmark;
@@ -14,14 +16,12 @@ use zajil_storage::{MessageRecord, StoreError};
 
 use crate::Batches;
 use crate::attempts::{Campaign, inherits_definition, is_attempt, is_in_audiences};
-use crate::audience::kept_rows::KeptRows;
 use crate::definition::store;
 use crate::rows::cells::CellReader;
 use crate::rows::list_order::{Cursor, ListOrder};
 use crate::types::BatchError;
 use contacts::{ContactHeader, ContactTest, GroupSource};
-use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, RowSource, UploadRow};
-use zajil_model::batch::BatchRecord;
+use kept_rows::KeptRows;
 
 mod answers;
 pub(super) mod contacts;

@@ -3,6 +3,22 @@
 //! A batch has one actor. The messages that one instance sends for the batch are a *part* of it. An
 //! upload appends rows directly to the queues of the parts. When the state of the batch changes,
 //! the actor stores the new state, and then sends it to the instances until all have confirmed it.
+//!
+//! A folder imports only those above it in this table.
+//!
+//! | folder | content |
+//! |---|---|
+//! | `definition` | creates and stores a batch |
+//! | `rows` | makes messages of rows, and stores their cells and the rows that are left out |
+//! | `attempts` | joins a batch with its retries and follow-ups |
+//! | `audience` | reads contacts and earlier batches as rows |
+//! | `turn` | judges rows shortly before they leave |
+//! | `results` | views, forecasts, totals and events |
+//! | `upload` | adds rows, and previews them |
+//! | `commands` | the requests that change a batch |
+//! | `retry` | plans, copies and cancels retries |
+//! | `start` | the copy and the check before a batch sends |
+//! | `run` | the actor |
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,7 +41,6 @@ use commands::job::BatchJob;
 use results::forecast::latest::LatestForecast;
 use results::forecast::neighbours::NeighbourCache;
 use results::rate::RateMeter;
-use rows::declined::DeclinedRow;
 use run::actor::BatchMsg;
 use run::kind::{BatchKind, LoadedBatch};
 use start::check::MAX_CONCURRENT_CHECKS;

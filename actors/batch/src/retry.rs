@@ -5,10 +5,11 @@
 
 use std::sync::Arc;
 
+use zajil_actors_reading::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::attempts::MAX_ATTEMPTS;
 use zajil_model::batch::machine::NewRetry;
-use zajil_model::batch::retry::too_old;
-use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf};
+use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf, too_old};
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -20,8 +21,6 @@ use crate::Batches;
 use crate::definition::{notify, store};
 use crate::types::BatchError;
 use crate::upload::copy::{CopiedRow, CopyRows};
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::BatchRecord;
 
 pub(super) mod automatic;
 pub mod cancel;

@@ -5,7 +5,10 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_reading::wording::Filler;
+use zajil_actors_reading::{NewRow, RowSource, Wording};
 use zajil_actors_records::batch_parts::JudgedRow;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::batch::turn::{ChangedText, CurrentText, History, RowFacts, RowRules, RowVerdict};
 use zajil_model::contacts::Contact;
@@ -23,9 +26,6 @@ use crate::rows::zone::zone_of;
 use crate::types::BatchError;
 use gaps::RequiredColumns;
 use history::EarlierPeople;
-use zajil_actors_reading::wording::Filler;
-use zajil_actors_reading::{NewRow, RowSource, Wording};
-use zajil_model::batch::BatchRecord;
 
 mod contact;
 mod gaps;

@@ -19,7 +19,7 @@ use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::batch::machine::Rejection;
-use zajil_model::batch::{BatchRules, WrongState};
+use zajil_model::batch::{BatchRecord, BatchRules, BatchText, Duplicates, Progress, WrongState};
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::fault::Fault;
 use zajil_model::instance::wait::WaitStatus;
@@ -40,7 +40,6 @@ use crate::results::zones::ZoneRows;
 use crate::start::check::CheckProgress;
 use crate::start::order::OrderPorts;
 use crate::upload::UploadReport;
-use zajil_model::batch::{BatchRecord, BatchText, Duplicates, Progress};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {

@@ -20,10 +20,10 @@ use std::sync::atomic::Ordering;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_actors_records::directory::Directory;
+use zajil_actors_reading::{BLOCK_ROWS, UploadRow, Wording};
 use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::order::Bookmark;
+use zajil_model::batch::{BatchRecord, Progress};
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::people::address::Address;
 use zajil_model::problem;
@@ -40,12 +40,11 @@ use crate::rows::receipts::Receipt;
 use crate::rows::refusal_counts::RefusalCounts;
 use crate::rows::refused::RefusedRow;
 use crate::types::{BatchError, BatchPorts};
-use crate::upload::copy::{self, CopiedRow};
 use crate::{BatchHandle, BatchShared, Batches};
-pub use report::UploadReport;
+use copy::CopiedRow;
 use withdraw::MessageIndex;
-use zajil_actors_reading::{UploadRow, Wording};
-use zajil_model::batch::{BatchRecord, Progress, Sender};
+
+pub use report::UploadReport;
 
 /// Number of a batch's first messages in which the links of headers are checked. That shows a wrong
 /// column, and takes a few hundredths of a second. A preview checks all.

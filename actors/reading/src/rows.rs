@@ -8,6 +8,7 @@ use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{
     CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending, quoted,
 };
+use zajil_model::batch::BatchText;
 use zajil_model::contacts::column::consent::{AskedColumns, Wanted};
 use zajil_model::contacts::column::{ConsentColumn, Filter};
 use zajil_model::message::template::ColumnUse;
@@ -20,7 +21,6 @@ use zajil_model::time::Timestamp;
 use crate::columns::{Columns, note_name};
 use crate::tally::Tally;
 use crate::{NewRow, RowErrors, RowSource, UploadRow, Wording, recipient};
-use zajil_model::batch::BatchText;
 
 mod consent;
 mod copies;

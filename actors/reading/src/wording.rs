@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use zajil_model::batch::{BatchText, ChosenTemplate};
 use zajil_model::channel_templates::{ChannelTemplate, ComponentsPattern, TemplateSlots};
 use zajil_model::contacts::column::are_same;
 use zajil_model::message::Payload;
@@ -9,14 +10,13 @@ use zajil_model::message::template::{RenderError, Template};
 use zajil_model::reports::link_token::PLACEHOLDER;
 
 use crate::{RowErrors, fault};
-use zajil_model::batch::{BatchText, ChosenTemplate};
+use translations::Translations;
 
 mod filler;
 mod translations;
 
 pub use filler::{Filler, bind};
 pub use translations::LANGUAGE_FIELD;
-use translations::Translations;
 
 /// Values by the names of their columns.
 type Values = [(String, String)];

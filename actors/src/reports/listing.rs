@@ -87,7 +87,7 @@ impl Listing<'_> {
             self.wanted.matches(&row.state) && instance.is_none_or(|id| row.chunk.instance == id)
         };
         let (batches, query) = (&self.batches, &self.query);
-        let page = attempts.merged_rows(retried, wanted, query.before(), query.limit);
+        let page = batches.merged_rows(retried, wanted, query.before(), query.limit);
         let (rows, next) = page.await?;
         Ok((rows, next.map(cursor_below)))
     }

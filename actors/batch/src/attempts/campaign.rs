@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_runtime::rows::{Version, read_all};
 use zajil_model::batch::attempts::{Relatives, Standing};
+use zajil_model::batch::{BatchRecord, Duplicates};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::refusal::{Failure, Reason};
@@ -17,8 +19,6 @@ use crate::Batches;
 use crate::definition::store;
 use crate::rows::list_order::row_of;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// A batch with its first batch and all attempts of that, as seen from the rows of this batch.
 #[derive(Debug)]

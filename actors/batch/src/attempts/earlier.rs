@@ -3,8 +3,8 @@
 
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all};
-use zajil_model::batch::BatchState;
 use zajil_model::batch::attempts::Attempt;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_storage::{MessageRecord, RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
@@ -14,7 +14,6 @@ use super::{link, reminders};
 use crate::definition::store::BATCHES;
 use crate::rows::list_order::row_of;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 const UNTIL_CONVERTED: Kept = Kept::Until("they are converted");
 

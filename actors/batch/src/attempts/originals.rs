@@ -11,11 +11,13 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_records::batch_parts::Originals;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::batch::attempts::{Tolerance, counterpart};
 use zajil_model::batch::audience::{EarlierRows, RowOutcome};
+use zajil_model::batch::{BatchRecord, Duplicates};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::Payload;
 use zajil_model::people::address::Address;
@@ -25,8 +27,6 @@ use super::reminders::OtherReminders;
 use super::{Campaign, earlier};
 use crate::Batches;
 use crate::definition::store;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Serves one group of rows, for which it reads each batch once.
 pub(crate) struct OriginalSearch<'a> {

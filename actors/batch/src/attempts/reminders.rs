@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use zajil_actors_runtime::rows::read_all;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::attempts::{REMINDER_GAP, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::id::BatchId;
@@ -16,7 +17,6 @@ use zajil_tasks::boxed;
 use super::{Batches, change_relatives, is_attempt, says_the_same, stored_relatives};
 use crate::definition::store::BATCHES;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 /// What a reminder must not repeat.
 pub(crate) struct OtherReminders {

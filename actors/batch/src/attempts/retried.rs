@@ -6,20 +6,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_runtime::cache::Cache;
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::time::Mono;
-use zajil_storage::TotalsFilter;
-use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord, Totals};
+use zajil_storage::{
+    ListFilter, ListRequest, MessageQueries as _, MessageRecord, Totals, TotalsFilter,
+};
 use zajil_tasks::boxed;
 
 use super::Campaign;
 use crate::Batches;
 use crate::rows::counts::unsettled;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::BatchRecord;
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than
 /// these, so the retries of a larger batch are shown separately.

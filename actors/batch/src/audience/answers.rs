@@ -1,5 +1,6 @@
 //! Gives the rows of an earlier batch to contacts the values and the consent that those have now.
 
+use zajil_actors_reading::{NewRow, UploadRow};
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::contacts::Contact;
 use zajil_model::contacts::column::consent::ANSWERS_COLUMN;
@@ -8,7 +9,6 @@ use zajil_model::id::AccountId;
 use super::BatchSource;
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_actors_reading::{NewRow, UploadRow};
 
 impl BatchSource<'_> {
     /// If the earlier batch is itself a follow-up of a batch to contacts, its rows have the column of

@@ -4,6 +4,7 @@
 use std::vec;
 
 use zajil_actors_contacts::ContactScan;
+use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, UploadRow};
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::contacts::Contact;
 use zajil_model::contacts::column::are_same;
@@ -13,7 +14,6 @@ use zajil_storage::StoreError;
 
 use super::copied;
 use crate::Batches;
-use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, UploadRow};
 
 /// Decides whether a contact is in the filter. It also gets the names of all columns.
 pub type ContactTest<'a> = dyn FnMut(&Contact, &[String]) -> bool + Send + 'a;

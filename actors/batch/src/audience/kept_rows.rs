@@ -6,9 +6,13 @@
 
 use std::collections::VecDeque;
 
-use zajil_model::batch::LeftOut;
+use zajil_actors_reading::wording::Filler;
+use zajil_actors_reading::{
+    BLOCK_BYTES, BLOCK_ROWS, NewRow, RowErrors, RowSource, UploadRow, Wording,
+};
 use zajil_model::batch::audience::AudienceMode;
 use zajil_model::batch::order::Kept;
+use zajil_model::batch::{BatchRecord, LeftOut};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Payload;
 use zajil_model::message::lifecycle::{MessageState, Status};
@@ -25,11 +29,6 @@ use crate::rows::left_out::{LeftOutRow, LeftOutRows};
 use crate::rows::list_order::{Cursor, ListOrder, row_of};
 use crate::rows::refused::RefusedRow;
 use crate::types::BatchError;
-use zajil_actors_reading::wording::Filler;
-use zajil_actors_reading::{
-    BLOCK_BYTES, BLOCK_ROWS, NewRow, RowErrors, RowSource, UploadRow, Wording,
-};
-use zajil_model::batch::BatchRecord;
 
 #[derive(Debug)]
 pub(crate) struct KeptRows {

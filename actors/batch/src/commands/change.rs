@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::machine::BatchSettings;
+use zajil_model::batch::BatchRecord;
+use zajil_model::batch::machine::{BatchSettings, Event};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 use zajil_storage::TotalsFilter;
@@ -12,8 +13,6 @@ use zajil_tasks::boxed;
 use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::types::{BatchError, BatchUpdate};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 impl Batches {
     /// Replaces the settings that a batch had in `record`. Returns when every instance has confirmed

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use zajil_actors_runtime::shard_router::{OwnerRequest, owner_request};
-use zajil_model::batch::BatchCommand;
 use zajil_model::batch::machine::{Command, Event};
+use zajil_model::batch::{BatchCommand, BatchRecord};
 use zajil_model::cluster::barrier::log::BarrierEntry;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
@@ -16,7 +16,6 @@ use super::job::BatchJob;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate};
-use zajil_model::batch::BatchRecord;
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
 /// Instances have 3 s to confirm.

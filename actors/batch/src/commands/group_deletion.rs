@@ -2,6 +2,7 @@
 //! the group. Such a draft cannot start until it gets another audience or exclusion.
 
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::machine::Event;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
@@ -9,7 +10,6 @@ use zajil_tasks::boxed;
 use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::types::{BatchError, BatchUpdate};
-use zajil_model::batch::machine::Event;
 
 impl Batches {
     /// Deletes the name of a group, and with `clears` also takes its members out. The name goes last,

@@ -5,8 +5,9 @@
 //! [checks](crate::start::check) its rows.
 
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::audience::{Audience, Inherited};
-use zajil_model::batch::machine::CopyMark;
+use zajil_model::batch::machine::{CopyMark, Event};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_tasks::boxed;
 
@@ -14,8 +15,6 @@ use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::definition::notify;
 use crate::types::{BatchError, BatchUpdate, BatchView};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 impl Batches {
     /// Marks a batch as incomplete before an audience is copied into it.

@@ -12,11 +12,11 @@
 use std::sync::Arc;
 
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::machine::ReplaceStep;
-use zajil_model::batch::machine::Revision;
+use zajil_model::batch::BatchRecord;
+use zajil_model::batch::machine::{Event, PlannedBatch, ReplaceStep, Revision};
 use zajil_model::batch::order::Predecessor;
 use zajil_model::id::{AccountId, BatchId};
-use zajil_model::problem::{self};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
@@ -24,9 +24,6 @@ use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate, BatchView};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
-use zajil_model::batch::machine::PlannedBatch;
 
 impl Batches {
     /// Returns a batch that is about to be replaced.

@@ -3,9 +3,9 @@
 use zajil_actors_records::directory::stored_accounts;
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::machine::RestoreStep;
+use zajil_model::batch::machine::{Event, RestoreStep};
+use zajil_model::batch::{BatchRecord, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::restore::RestoreHold;
 use zajil_model::time::Timestamp;
@@ -16,8 +16,6 @@ use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::{BatchError, BatchUpdate};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 /// The time of the restore for which the first start has prepared the store.
 pub const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(

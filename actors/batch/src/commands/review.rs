@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors_runtime::owner_request;
-use zajil_model::batch::BatchState;
-use zajil_model::batch::machine::TemplateReview;
+use zajil_model::batch::machine::{Event, TemplateReview};
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::channel_templates::{ChannelTemplate, TemplateVersion};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::time::{Mono, Timestamp};
@@ -18,8 +18,6 @@ use super::command::JOB_TIMEOUT;
 use crate::Batches;
 use crate::results::listing::CONCURRENT_READS;
 use crate::types::{BatchError, BatchPorts, BatchUpdate};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 /// A read that finds an edit tells the batches at once. This interval covers a lost request.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(60);

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
-use zajil_model::batch::check_end;
 use zajil_model::batch::machine::Definition;
-use zajil_model::batch::{DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES};
+use zajil_model::batch::{
+    BatchRecord, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, Progress, Sender, check_end,
+};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
@@ -17,7 +18,6 @@ use zajil_tasks::boxed;
 use super::{notify, store};
 use crate::types::{BatchError, BatchView, NewBatch};
 use crate::{BatchShared, Batches};
-use zajil_model::batch::{BatchRecord, Progress, Sender};
 
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use zajil_actors_runtime::{Barrier, EngineError};
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState, Sender};
 use zajil_model::cluster::barrier::log::BarrierEntry;
 use zajil_tasks::join_all;
 
 use super::store::state_for_part;
 use crate::BatchShared;
 use crate::types::BatchPorts;
-use zajil_model::batch::{BatchRecord, Sender};
 
 /// Time limit for the confirmation of an instance. A confirmation takes milliseconds, unless the
 /// instance is still busy submitting messages.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
-use zajil_model::batch::MAX_BATCH_AGE;
+use zajil_model::batch::{BatchRecord, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
@@ -13,7 +13,6 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use super::store::BATCHES;
-use zajil_model::batch::BatchRecord;
 
 /// Number of batches that are read to spare a group of replies the search for their rows.
 const RECENT_BATCHES: usize = 16;

@@ -8,20 +8,17 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use zajil_actors_records::batch_parts::{PartPhase, PartState};
+use zajil_actors_records::batch_parts::{PartPhase, PartRules, PartState};
 use zajil_actors_records::directory::{Page, PageRequest};
 use zajil_actors_runtime::rows::{
-    Age, Export, FromBytes as _, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable,
-    bucket_of,
+    Export, FromBytes as _, Kept, OnErasure, Personal, ToBytes, TypedRow, TypedTable, bucket_of,
 };
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState, Progress};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
 use crate::types::BatchPorts;
-use zajil_actors_records::batch_parts::PartRules;
-use zajil_model::batch::{BatchRecord, Progress};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;
@@ -360,17 +357,9 @@ mod tests {
             &[b"active batches", &10_u64.to_be_bytes()],
             &[TWO],
         );
-        let further = REFUSED.row((id(1), Further(3)), 2).key;
-        assert_key(&further, Table::RefusedRows, &[ONE, THREE], &[TWO]);
         let active = ACTIVE.row(Further(0), id(2)).key;
         assert_key(&active, Table::Meta, &[b"active batches"], &[TWO]);
         let part = PARTS.row((id(1), id(2)), 3).key;
         assert_key(&part, Table::Batches, &[b"filled", ONE, TWO], &[THREE]);
-        assert_key(
-            &REFUSED.row((id(1), Further(0)), 2).key,
-            Table::RefusedRows,
-            &[ONE],
-            &[TWO],
-        );
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustc_hash::FxHashSet;
 use zajil_actors_limits::daily_limit::Business;
 use zajil_actors_runtime::read_cache::Lifetime;
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::instance::Instance;
 use zajil_model::instance::pace::DailyCap;
 use zajil_model::problem::{self, Problem};
@@ -17,7 +17,6 @@ use super::outlook::{Outlooks, read_senders};
 use crate::Batches;
 use crate::rows::counts::unsettled;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Warns if a draft would have to wait for places that other messages have taken or that other

@@ -2,7 +2,7 @@
 //! backlog.
 
 use rustc_hash::FxHashMap;
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::message::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
@@ -11,7 +11,6 @@ use zajil_tasks::{boxed, join_all};
 use super::listing::CONCURRENT_READS;
 use crate::Batches;
 use crate::definition::store;
-use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns how many messages wait for the start of their batch, by instance. Counts only the

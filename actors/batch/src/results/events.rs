@@ -8,6 +8,7 @@ use zajil_actors_records::audit::{AuditLine, AuditLog};
 use zajil_actors_records::feed::Feed;
 use zajil_actors_records::feed::events::{AccountEvent, BatchReport};
 use zajil_actors_runtime::metrics::Metrics;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::time::{Mono, Timestamp};
@@ -15,7 +16,6 @@ use zajil_storage::{RowWrite, StatusCounts, StoreError, Totals, WriteResult};
 use zajil_tasks::boxed;
 
 use crate::rows::counts::{settled, unsettled};
-use zajil_model::batch::BatchRecord;
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

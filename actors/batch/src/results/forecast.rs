@@ -8,7 +8,7 @@ use zajil_actors_limits::daily_limit::Business;
 use zajil_actors_records::batch_parts::PartOutlook;
 use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_model::batch::rate::PartRate;
-use zajil_model::batch::{BatchState, Forecast, RemainingPart, forecast};
+use zajil_model::batch::{BatchRecord, BatchState, Forecast, RemainingPart, forecast};
 use zajil_model::instance::Instance;
 use zajil_model::instance::first_contacts::FirstContactUsage;
 use zajil_model::instance::pace::{CapUsage, DailyCap, beside_singles};
@@ -23,7 +23,6 @@ use super::zones::UnsettledZones;
 use crate::Batches;
 use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts};
-use zajil_model::batch::BatchRecord;
 
 pub(crate) mod latest;
 pub(crate) mod neighbours;

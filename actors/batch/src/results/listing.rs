@@ -2,18 +2,16 @@
 
 use std::cmp::Reverse;
 
-use zajil_model::batch::{BatchState, Prominence};
+use zajil_model::batch::{BatchRecord, BatchState, Prominence, Sender};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::people::search::Search;
-use zajil_storage::TotalsFilter;
-use zajil_storage::{StatusCounts, StoreError};
+use zajil_storage::{StatusCounts, StoreError, TotalsFilter};
 use zajil_tasks::boxed;
 
 use super::outlook::read_senders;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::BatchError;
-use zajil_model::batch::{BatchRecord, Sender};
 
 /// Batches that one page reads in search of a state or a name. The limit keeps a page quick in an
 /// account with many batches.

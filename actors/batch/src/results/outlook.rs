@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use zajil_actors_records::batch_parts::{PartContent, PartOutlook};
-use zajil_model::batch::BatchState;
 use zajil_model::batch::cohort::LanguageIndex;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::instance::verdict::{MessageFacts, NumberFacts, Position, explain};
@@ -16,7 +16,6 @@ use zajil_tasks::join_all;
 use super::zones::UnsettledZones;
 use crate::rows::counts::unsettled;
 use crate::types::{BatchError, BatchPorts, PartWait};
-use zajil_model::batch::BatchRecord;
 
 /// The outlooks of the instances that exist and have responded.
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! Counts the charges that a batch is expected to cause.
 
 use rustc_hash::FxHashMap;
+use zajil_model::batch::BatchRecord;
 use zajil_model::message::Payload;
 use zajil_model::people::phone::Country;
 use zajil_model::reports::results::Charge;
@@ -9,7 +10,6 @@ use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 /// Number of rows whose countries are read for an estimate. A larger batch is assumed to have the
 /// same share of each country, so that its page does not wait for millions of rows.

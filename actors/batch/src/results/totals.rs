@@ -5,17 +5,16 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
+use zajil_model::batch::BatchRecord;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::time::Timestamp;
-use zajil_storage::TotalsFilter;
-use zajil_storage::{StoreError, Table, Totals};
+use zajil_storage::{StoreError, Table, Totals, TotalsFilter};
 use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::definition::store::BATCHES;
 use crate::rows::counts::unsettled;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 pub const TOTALS: TypedTable<BatchId, (), KeptTotals> = TypedTable::new(
     Table::Batches,

@@ -1,5 +1,6 @@
 //! Warnings about rows whose sending hours may follow another clock than their recipient's.
 
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::hours::SendingHours;
 use zajil_model::id::InstanceId;
 use zajil_model::people::address::Address;
@@ -8,7 +9,6 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::zones::ZoneRows;
-use zajil_model::batch::BatchRecord;
 
 /// `zones` count all rows, and `people` are some of them.
 pub fn zone_warnings(

@@ -5,17 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::hours::LocalHours;
-use zajil_model::contacts::column::is_time_zone;
 use zajil_model::id::InstanceId;
 use zajil_model::people::zone::Zone;
-use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::Totals;
 
 use crate::rows::counts::unsettled;
-use zajil_actors_reading::{NewRow, RowErrors, RowSource};
-use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct ZoneRows {

@@ -8,8 +8,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::auto_retry::{AutoRetry, DeclinedWaits};
-use zajil_model::batch::machine::RetryStep;
+use zajil_model::batch::machine::{Event, RetryStep};
 use zajil_model::id::BatchId;
 use zajil_model::message::advice::Resend;
 use zajil_model::problem::{self, Problem, code};
@@ -20,8 +21,6 @@ use zajil_tasks::{AbortOnDrop, boxed};
 use super::{RetryRequest, not_after};
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 /// Pause after an attempt that has met an obstacle. A person must remove most obstacles, and each
 /// attempt may read all failed rows.

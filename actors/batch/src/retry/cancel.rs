@@ -6,14 +6,13 @@
 
 use zajil_actors_runtime::Barrier;
 use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
-use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::batch::{BatchCommand, BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::Table;
 use zajil_tasks::boxed;
 
 use crate::Batches;
 use crate::types::{BatchError, BatchUpdate};
-use zajil_model::batch::BatchRecord;
 
 /// How often a cancel reads the attempts. An attempt may finish or create its retry meanwhile, and
 /// the last round only finds that nothing is left.

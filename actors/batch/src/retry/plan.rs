@@ -2,8 +2,8 @@
 
 use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::attempts::{Attempt, Relatives};
-use zajil_model::batch::retry::{AT_ONCE, Selection};
-use zajil_model::batch::{BatchState, pick_instance};
+use zajil_model::batch::retry::{AT_ONCE, Selection, too_old};
+use zajil_model::batch::{BatchRecord, BatchState, Sender, pick_instance};
 use zajil_model::channel_templates::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::lifecycle::{MessageState, Status};
@@ -13,12 +13,11 @@ use zajil_storage::{MessageRecord, RowWrite};
 use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after};
+use crate::Batches;
 use crate::attempts::{Campaign, RELATIVES};
 use crate::definition::store;
 use crate::rows::declined::DeclinedPeople;
 use crate::types::BatchError;
-use zajil_model::batch::retry::too_old;
-use zajil_model::batch::{BatchRecord, Sender};
 
 /// What a retry would take.
 #[derive(Clone, Debug)]

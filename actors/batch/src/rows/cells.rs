@@ -5,8 +5,10 @@
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_records::changed_texts::{self, CHANGED_TEXTS};
 use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable, decode, encode};
+use zajil_model::batch::BatchRecord;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Message;
 use zajil_model::people::address::Address;
@@ -19,8 +21,6 @@ use super::refused;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::BatchRecord;
 
 /// Texts by the names of their columns, in the order of the list.
 pub type Cells = Vec<(String, String)>;

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_actors_limits::opt_outs::SuppressionSet;
-use zajil_actors_reading::{NewRow, RowErrors, fault};
+use zajil_actors_reading::wording::{self, Filler, LANGUAGE_FIELD};
+use zajil_actors_reading::{NewRow, RowErrors, RowSource, UploadRow, Wording, fault};
+use zajil_actors_records::directory::Directory;
 use zajil_model::batch::cohort::Cohort;
-use zajil_model::batch::{LeftOut, pick_instance};
+use zajil_model::batch::{BatchRecord, Duplicates, LeftOut, Progress, Sender, pick_instance};
 use zajil_model::channel_templates::TemplateSlots;
 use zajil_model::contacts::column::is_among;
 use zajil_model::id::InstanceId;
@@ -26,11 +28,6 @@ use super::people::{Person, PersonSet, TakenRows};
 use super::refused::{RefusedRow, names};
 use super::zone::zone_of;
 use crate::types::BatchError;
-use zajil_actors_reading::wording::{self, Filler, LANGUAGE_FIELD};
-use zajil_actors_reading::{RowSource, UploadRow, Wording};
-use zajil_actors_records::directory::Directory;
-use zajil_model::batch::Sender;
-use zajil_model::batch::{BatchRecord, Duplicates, Progress};
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;

@@ -5,6 +5,8 @@
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::UploadRow;
+use zajil_model::batch::BatchRecord;
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
@@ -12,8 +14,6 @@ use zajil_storage::StoreError;
 
 use super::people::Person;
 use crate::Batches;
-use zajil_actors_reading::UploadRow;
-use zajil_model::batch::BatchRecord;
 
 /// A row that says no.
 #[derive(Clone, Debug, Serialize, Deserialize)]

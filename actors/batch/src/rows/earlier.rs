@@ -2,8 +2,9 @@
 //! created only in part.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::RowSource;
 use zajil_actors_runtime::rows::SCAN_ROWS;
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{Problem, ProblemCode};
 use zajil_storage::{RowStore, StoreError};
@@ -11,8 +12,6 @@ use zajil_tasks::boxed;
 
 use super::refused::RefusedRow;
 use crate::definition::store::{ACCOUNTS, BATCHES, PROGRESS};
-use zajil_actors_reading::RowSource;
-use zajil_model::batch::BatchRecord;
 
 /// The sentences are where Zajil 0.4 has stored them, and their codes are beside them.
 #[derive(Serialize, Deserialize)]

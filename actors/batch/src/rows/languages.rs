@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_reading::wording::LANGUAGE_FIELD;
 use zajil_model::batch::cohort::UsedLanguages;
+use zajil_model::batch::{BatchRecord, BatchText};
 use zajil_model::contacts::column::are_same;
 use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
@@ -11,8 +13,6 @@ use zajil_tasks::boxed;
 use super::refused::RefusedRow;
 use crate::Batches;
 use crate::definition::store;
-use zajil_actors_reading::wording::LANGUAGE_FIELD;
-use zajil_model::batch::{BatchRecord, BatchText};
 
 impl Batches {
     #[boxed]

@@ -8,8 +8,9 @@ use std::ops::Not;
 
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
-use zajil_model::batch::LeftOut;
+use zajil_actors_reading::{BLOCK_ROWS, RowSource};
 use zajil_model::batch::audience::SourceKind;
+use zajil_model::batch::{BatchRecord, LeftOut};
 use zajil_model::message::Purpose;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
@@ -18,8 +19,6 @@ use zajil_tasks::boxed;
 
 use super::receipts::{RECEIPTS, ReceiptPages};
 use crate::Batches;
-use zajil_actors_reading::{BLOCK_ROWS, RowSource};
-use zajil_model::batch::BatchRecord;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LeftOutRow {

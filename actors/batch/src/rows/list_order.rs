@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 
 use zajil_actors_limits::opt_outs::WithoutErased;
+use zajil_actors_reading::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
 use crate::Batches;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::BatchRecord;
 
 /// Fewest messages that are read at a time. With many instances, each has few rows of a block.
 const MIN_STEP: usize = 100;

@@ -7,6 +7,7 @@ use std::hash::BuildHasher as _;
 
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::UploadRow;
 use zajil_actors_records::identity::moves::LeftNumbers;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::channel_templates::TemplateComponents;
@@ -19,7 +20,6 @@ use zajil_storage::StoreError;
 
 use super::conversion::ConvertedRows;
 use crate::types::BatchPorts;
-use zajil_actors_reading::UploadRow;
 
 /// Number of people whose message is remembered for a comparison: 18 MB. The duplicates of later
 /// people are skipped without one.

@@ -12,6 +12,7 @@ use rustc_hash::FxHashMap;
 use tokio::sync::{Mutex, oneshot};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_cluster::ShardLocation;
+use zajil_model::batch::BatchRecord;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::message::Message;
 use zajil_model::people::address::Address;
@@ -23,7 +24,6 @@ use super::conversion::RowCohorts;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::{BatchError, BatchPorts};
-use zajil_model::batch::BatchRecord;
 
 owner_request!(
     /// Appends rows of a batch to the part of an instance.

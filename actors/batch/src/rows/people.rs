@@ -1,21 +1,15 @@
 //! The people of rows, and those who have a row already.
 
 use rustc_hash::FxHashSet;
-use zajil_model::batch::audience::MAX_EXCLUDED;
+use zajil_actors_reading::UploadRow;
 use zajil_model::id::AccountId;
 use zajil_model::message::Message;
-use zajil_model::message::lifecycle::Status;
 use zajil_model::people::address::Address;
-use zajil_model::problem;
 use zajil_storage::StoreError;
-use zajil_tasks::AbortOnDrop;
 
 use super::declined::DeclinedPeople;
 use super::notes::hashes;
 use crate::Batches;
-use crate::types::BatchError;
-use zajil_actors_reading::UploadRow;
-use zajil_model::batch::BatchRecord;
 
 /// An address, and the one that stands for its person.
 #[derive(Debug)]

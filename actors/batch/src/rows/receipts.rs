@@ -4,7 +4,9 @@
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
 use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable};
+use zajil_model::batch::{BatchRecord, Progress};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::people::address::{Address, fnv1a};
 use zajil_model::problem;
@@ -18,8 +20,6 @@ use super::refused;
 use crate::Batches;
 use crate::definition::store;
 use crate::types::BatchError;
-use zajil_actors_reading::{BLOCK_ROWS, UploadRow};
-use zajil_model::batch::{BatchRecord, Progress};
 
 /// Rows whose receipts share a partition, and are read together: 50 kB, or 2 MB if all say no. Part
 /// of the stored keys.

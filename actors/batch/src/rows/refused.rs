@@ -2,8 +2,12 @@
 //! personal data, and live as long as messages.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::{RowErrors, RowSource};
 use zajil_actors_records::directory::DirectoryError;
-use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, Scan, Sweep, Swept, TypedTable};
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Scan, Sweep, Sweeper, Swept, TypedTable,
+};
+use zajil_model::batch::BatchRecord;
 use zajil_model::id::{AccountId, BatchId, InstanceId, SHARD_BITS, Tick};
 use zajil_model::people::address::Address;
 use zajil_model::time::{Day, Timestamp};
@@ -12,10 +16,8 @@ use zajil_tasks::boxed;
 
 use super::earlier::StoredRefusedRow;
 use crate::Batches;
-use crate::definition::store::{self, BATCHES, Further, PROGRESS};
+use crate::definition::store::{BATCHES, Further, PROGRESS};
 use crate::types::BatchError;
-use zajil_actors_reading::{RowErrors, RowSource};
-use zajil_model::batch::BatchRecord;
 
 /// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
 pub(crate) const REFUSED_TOGETHER: u64 = 50_000;
@@ -292,5 +294,19 @@ fn as_refused(recipient: &Address, row: u64, [field, why]: [&str; 2]) -> Refused
             fields,
             ..RowSource::default()
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    use super::*;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = |partition| REFUSED.row((id(1), Further(partition)), 2).key;
+        assert_key(&key(0), Table::RefusedRows, &[ONE], &[TWO]);
+        assert_key(&key(3), Table::RefusedRows, &[ONE, THREE], &[TWO]);
     }
 }

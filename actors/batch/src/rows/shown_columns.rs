@@ -5,6 +5,8 @@
 //! in its message, for its language, or in its filter. The columns of uploaded lists are all shown.
 
 use rustc_hash::FxHashSet;
+use zajil_actors_reading::{RowSource, Wording};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::contacts::STANDARD;
 use zajil_model::contacts::column::{Condition, are_same};
@@ -15,8 +17,6 @@ use zajil_tasks::boxed;
 use super::cells::Cells;
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_actors_reading::{RowSource, Wording};
-use zajil_model::batch::BatchRecord;
 
 /// The default shows all columns.
 #[derive(Debug, Default)]

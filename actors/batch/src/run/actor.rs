@@ -13,14 +13,13 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use zajil_actors_runtime::rows::Version;
 use zajil_actors_runtime::{Barrier, EngineError};
-use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::machine::{Event, TemplateReview, Work};
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::Epoch;
 use zajil_model::problem;
 use zajil_model::time::Mono;
-use zajil_storage::TotalsFilter;
-use zajil_storage::{RowWrite, StoreError, Totals, WriteResult};
+use zajil_storage::{RowWrite, StoreError, Totals, TotalsFilter, WriteResult};
 use zajil_tasks::AbortOnDrop;
 
 use super::watch::{BatchWatch, Samples};
@@ -34,7 +33,6 @@ use crate::start::order::task::OrderTask;
 use crate::types::{BatchError, BatchPorts};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
 use update::PendingUpdate;
-use zajil_model::batch::BatchRecord;
 
 mod update;
 

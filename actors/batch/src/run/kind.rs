@@ -11,7 +11,7 @@ use zajil_actors_runtime::owned_actors::{
     ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
 };
 use zajil_actors_runtime::rows::Version;
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState, Progress};
 use zajil_model::id::{AccountId, BatchId, Epoch, Shard};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
@@ -23,7 +23,6 @@ use crate::definition::store;
 use crate::results::forecast::latest;
 use crate::types::{BatchError, BatchPorts};
 use crate::{BatchHandle, BatchShared, Batches, BatchesInner};
-use zajil_model::batch::{BatchRecord, Progress};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);

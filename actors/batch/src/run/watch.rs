@@ -10,8 +10,8 @@ use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use zajil_actors_records::channel::Channels;
 use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
-use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::reports::failure_counts::FailureCounts;
@@ -19,7 +19,6 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, Table, Totals};
 
 use crate::results::outlook::{Outlooks, with_held_languages};
-use zajil_model::batch::BatchRecord;
 
 /// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They
 /// bring the failures of the rows that were sent before it, which come a second or two late.

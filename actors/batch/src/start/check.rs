@@ -12,7 +12,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use zajil_actors_runtime::retry::{retry, wait_until};
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
+use zajil_model::batch::machine::Event;
 use zajil_model::id::{AccountId, BatchId, Epoch};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
@@ -21,8 +23,6 @@ use zajil_tasks::AbortOnDrop;
 
 use crate::types::{BatchError, BatchView};
 use crate::{BatchHandle, BatchShared, Batches};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::Event;
 
 mod findings;
 

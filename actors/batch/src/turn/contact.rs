@@ -1,5 +1,6 @@
 //! Judges one contact on request, whether or not the batch has a row for it.
 
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::audience::AudienceMode;
 use zajil_model::batch::turn::History;
 use zajil_model::contacts::Contact;
@@ -10,7 +11,6 @@ use zajil_tasks::boxed;
 use super::RowJudge;
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns why a batch to contacts would not take the person with these addresses now.

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_reading::Wording;
 use zajil_model::contacts::column::are_same;
 use zajil_model::message::template::ColumnUse;
 
 use crate::rows::cells::Cells;
-use zajil_actors_reading::Wording;
 
 /// The columns that fill a placeholder without a default.
 #[derive(Debug, Default)]

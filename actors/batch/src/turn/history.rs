@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashSet;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::batch::audience::{Audience, EarlierRows, SourceKind};
 use zajil_model::batch::auto_retry::{PastMessage, is_overtaken};
@@ -19,7 +20,6 @@ use super::RowJudge;
 use crate::attempts::Campaign;
 use crate::rows::people::Person;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
 
 /// How many of a person's newest messages an automatic retry reads. It comes about a day after its
 /// row, and even a long conversation has fewer messages in that time.

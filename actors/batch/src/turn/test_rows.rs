@@ -1,5 +1,7 @@
 //! Finds messages among the first rows of a batch, for a test send.
 
+use zajil_actors_reading::BLOCK_ROWS;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::turn::CurrentText;
 use zajil_model::message::MessageRef;
 use zajil_model::problem;
@@ -10,8 +12,6 @@ use super::RowJudge;
 use crate::Batches;
 use crate::rows::list_order::row_of;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::BatchRecord;
 
 impl Batches {
     /// Returns the message of a row. Without `row`, returns the first message of each language in the

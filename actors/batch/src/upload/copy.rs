@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
+use zajil_actors_reading::RowSource;
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::LeftOut;
 use zajil_model::batch::cohort::Cohort;
+use zajil_model::batch::{BatchRecord, LeftOut, Progress};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -14,8 +15,6 @@ use crate::rows::conversion::ConvertedRows;
 use crate::rows::left_out::LeftOutRow;
 use crate::rows::receipts::Receipt;
 use crate::types::BatchError;
-use zajil_actors_reading::RowSource;
-use zajil_model::batch::{BatchRecord, Progress};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopiedRow {

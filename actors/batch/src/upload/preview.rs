@@ -6,8 +6,9 @@ use std::sync::Arc;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_actors_limits::marketing_cap::MarketingCaps;
 use zajil_actors_limits::opt_outs::SuppressionSet;
-use zajil_model::batch::Forecast;
+use zajil_actors_reading::{UploadRow, Wording};
 use zajil_model::batch::cohort::{Cohort, LanguageIndex};
+use zajil_model::batch::{BatchRecord, Forecast, Progress};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::{Message, Payload, Purpose};
@@ -30,8 +31,6 @@ use crate::rows::refusal_counts::RefusalCounts;
 use crate::rows::refused::RefusedRow;
 use crate::types::{BatchError, NewBatch};
 use crate::{Batches, SHOWN_REFUSALS};
-use zajil_actors_reading::{UploadRow, Wording};
-use zajil_model::batch::{BatchRecord, Progress};
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_reading::UploadRow;
 use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
@@ -10,7 +11,6 @@ use zajil_tasks::boxed;
 use super::{LocalUpload, UploadProgress, Uploader};
 use crate::types::BatchError;
 use crate::{Batches, SHOWN_REFUSALS};
-use zajil_actors_reading::UploadRow;
 
 owner_request!(
     /// Passes a block of uploaded rows to the owner of their batch. Returns `None` if the owner

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_reading::RowReader;
+use zajil_model::batch::Progress;
 use zajil_model::contacts::column::Uncompared;
 use zajil_model::problem::{self, Problem};
 
 use super::UploadProgress;
-use zajil_actors_reading::RowReader;
-use zajil_model::batch::Progress;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct UploadReport {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use zajil_actors_reading::BLOCK_ROWS;
+use zajil_model::batch::{Duplicates, Progress};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::people::address::Address;
 use zajil_storage::{RowKey, StoreError};
@@ -11,8 +13,6 @@ use crate::definition::store;
 use crate::rows::people::TakenRows;
 use crate::rows::refused;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
-use zajil_model::batch::{Duplicates, Progress};
 
 /// Number of recipients that are read at a time to detect duplicates.
 pub(super) const RECIPIENT_PAGE_SIZE: usize = 10_000;

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::refusal::Reason;
 
@@ -14,7 +15,6 @@ use crate::rows::declined::DeclinedRow;
 use crate::rows::list_order::row_of;
 use crate::rows::people::Person;
 use crate::types::BatchError;
-use zajil_actors_reading::BLOCK_ROWS;
 
 /// The messages of a batch by their person, about 60 bytes each. They are read only when a row says
 /// no, and each only once.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
+use zajil_model::batch::Progress;
 use zajil_model::id::InstanceId;
 use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
@@ -16,7 +17,6 @@ use crate::rows::conversion::{ConvertedRows, RowCohorts};
 use crate::rows::part_append;
 use crate::rows::refused::{self, RefusedRow};
 use crate::types::BatchError;
-use zajil_model::batch::Progress;
 
 impl LocalUpload {
     /// Stores a block, and notifies the instances that have new rows.

@@ -1,10 +1,10 @@
 //! Chooses the translation of a row by its cell in the language column.
 
+use zajil_model::batch::{BatchText, ChosenTemplate};
 use zajil_model::contacts::column::{are_same, choose_language};
 use zajil_model::problem::Problem;
 
 use crate::Wording;
-use zajil_model::batch::{BatchText, ChosenTemplate};
 
 /// The field of all errors about the languages of rows.
 pub const LANGUAGE_FIELD: &str = "channel_template.language_column";

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use zajil_actors::batch::NewBatch;
+use zajil_actors::batch::definition::store;
 use zajil_actors::batch::retry::cancel::CANCELS;
-use zajil_actors::batch::{NewBatch, store};
 use zajil_actors::engine::dispatch::RunBatchCommand;
 use zajil_model::batch::machine::NewRetry;
 use zajil_model::batch::retry::Ending;

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state, store};
+use zajil_actors::batch::definition::store;
+use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
 use zajil_actors::engine::dispatch::{RunBatchCommand, SetPartState};
 use zajil_model::batch::Progress;
 use zajil_model::batch::machine::{Command, Event};

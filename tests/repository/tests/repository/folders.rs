@@ -60,6 +60,17 @@ fn folders_of_actors_form_no_circle() -> Result<()> {
     Ok(())
 }
 
+/// `types` has the requests, views and ports of the whole crate, which every folder uses.
+#[test]
+fn folders_of_batches_form_no_circle() -> Result<()> {
+    let mut imports = imports("actors/batch/src")?;
+    imports.retain(|folder, _| !["lib", "types"].contains(&folder.as_str()));
+
+    assert!(imports["run"].contains("start") && imports["upload"].contains("rows"));
+    assert_eq!(in_circles(imports), Imports::new());
+    Ok(())
+}
+
 /// So no shared part, such as `error` or `state`, imports a feature: all features import them.
 #[test]
 fn folders_of_api_form_no_circle() -> Result<()> {

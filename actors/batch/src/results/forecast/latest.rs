@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use zajil_model::batch::{BatchState, Forecast};
+use zajil_model::batch::{BatchRecord, BatchState, Forecast};
 use zajil_model::time::Mono;
 use zajil_storage::TotalsFilter;
 use zajil_tasks::{boxed, join_all};
@@ -12,7 +12,6 @@ use zajil_tasks::{boxed, join_all};
 use super::{Prospects, expires_in_own_pause};
 use crate::types::BatchError;
 use crate::{BatchShared, Batches};
-use zajil_model::batch::BatchRecord;
 
 /// Age at which the forecast of a running batch is renewed: the usual interval of scrapes. Each
 /// renewal counts the rows, and sends a request to every instance of the batch.

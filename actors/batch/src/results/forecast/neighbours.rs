@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use zajil_actors_limits::daily_limit::Business;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
 use zajil_storage::{Totals, TotalsFilter};
@@ -19,7 +19,6 @@ use super::latest::MAX_AGE_SCHEDULED;
 use crate::Batches;
 use crate::results::outlook::Outlooks;
 use crate::types::{BatchError, BatchPorts};
-use zajil_model::batch::BatchRecord;
 
 /// Maximum number of neighbours of a batch. Each costs a count and a request to its instances.
 const MAX_NEIGHBOURS: usize = 32;

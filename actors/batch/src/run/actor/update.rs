@@ -123,8 +123,7 @@ impl BatchActor {
                     batches.neighbours.lists.forget(&after.account);
                 }
                 *self.shared.record.write() = Arc::new(effects.record);
-                self.follow_check(myself, &mut state.check);
-                self.follow_order(&mut state.order);
+                self.follow_tasks(myself, state);
                 self.notify(myself, state, job, effects.notifies_instances);
             }
             Ok(WriteResult::Conflict { key, .. })

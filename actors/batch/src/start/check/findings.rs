@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
+use zajil_actors_reading::BLOCK_ROWS;
 use zajil_model::batch::turn::{EarlierOutcome, History, RowVerdict, Tally};
 use zajil_model::contacts::Contact;
 use zajil_model::id::{InstanceId, MessageId};
@@ -15,7 +16,6 @@ use crate::rows::people::Person;
 use crate::turn::RowJudge;
 use crate::types::BatchError;
 use crate::upload::Uploader;
-use zajil_actors_reading::BLOCK_ROWS;
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {

@@ -2,7 +2,9 @@
 
 use rustc_hash::FxHashMap;
 use tokio::sync::mpsc;
+use zajil_actors_reading::{RowReader, UploadRow};
 use zajil_model::batch::order::{Bookmark, Order, Source};
+use zajil_model::batch::{BatchRecord, Duplicates};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::{AbortOnDrop, boxed};
@@ -12,8 +14,6 @@ use crate::Batches;
 use crate::retry::RetryRequest;
 use crate::types::BatchError;
 use crate::upload::{UploadReport, Uploader};
-use zajil_actors_reading::{RowReader, UploadRow};
-use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Blocks that are read and wait to be stored. One is enough to keep both tasks busy.
 const WAITING_BLOCKS: usize = 1;

@@ -3,7 +3,9 @@
 
 use std::ops::ControlFlow;
 
+use zajil_actors_reading::{ListOrigin, RowBlock, RowReader, list_problem};
 use zajil_lists::{Language, ListOptions, Row, read_list};
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::order::{Bookmark, StoredList};
 use zajil_model::problem;
 use zajil_storage::StoreError;
@@ -11,8 +13,6 @@ use zajil_storage::StoreError;
 use super::copy::{Blocks, ReadRows};
 use crate::Batches;
 use crate::types::BatchError;
-use zajil_actors_reading::{ListOrigin, RowBlock, RowReader, list_problem};
-use zajil_model::batch::BatchRecord;
 
 /// Maximum number of stored lists that a node reads at a time. Each is in memory as a whole, with up
 /// to 256 MiB for the largest workbook.

@@ -1,10 +1,9 @@
 //! The requests that give an order: for a whole campaign, for a retry, or to add an audience.
 
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::BatchRecord;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::machine::Edited;
-use zajil_model::batch::machine::PlannedBatch;
-use zajil_model::batch::machine::Recipients;
+use zajil_model::batch::machine::{Edited, Event, OrderStep, PlannedBatch, Recipients};
 use zajil_model::batch::order::{Order, Source};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::Problem;
@@ -18,8 +17,6 @@ use crate::retry::RetryPlan;
 use crate::rows::conversion::check_columns;
 use crate::types::{BatchError, BatchUpdate, BatchView, NewBatch};
 use crate::upload::UploadReport;
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::{Event, OrderStep};
 
 /// Describes a whole campaign.
 #[derive(Debug)]

@@ -1,7 +1,9 @@
 //! Reads the rows of an audience for a batch, and notes what its sender should know.
 
+use zajil_actors_reading::{RowReader, UploadRow};
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::order::Kept;
+use zajil_model::batch::{BatchRecord, Duplicates};
 use zajil_model::contacts::Contact;
 use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
@@ -10,8 +12,6 @@ use zajil_tasks::boxed;
 use crate::Batches;
 use crate::audience::AudienceReader;
 use crate::types::BatchError;
-use zajil_actors_reading::{RowReader, UploadRow};
-use zajil_model::batch::{BatchRecord, Duplicates};
 
 /// Previews and copies both read their rows with this.
 #[derive(Debug)]

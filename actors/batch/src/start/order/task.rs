@@ -3,16 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::batch::BatchState;
+use zajil_model::batch::machine::{Event, OrderStep};
 use zajil_model::batch::order::{Order, Source, Start};
+use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::backoff::Backoff;
 use zajil_tasks::AbortOnDrop;
 
 use crate::types::BatchError;
 use crate::{BatchShared, Batches};
-use zajil_model::batch::BatchRecord;
-use zajil_model::batch::machine::{Event, OrderStep};
 
 /// Pauses after a failed attempt. The next one goes on at the bookmark, so it costs little.
 const AFTER_FAILURE: Backoff =

@@ -23,6 +23,7 @@ use zajil_model::instance::wait::SLOW_AFTER;
 use zajil_model::message::lifecycle::MessageEvent;
 use zajil_model::message::refusal::Failure;
 use zajil_model::message::{MessageRef, Purpose, Queue};
+use zajil_model::opt_outs::marketing_cap::MAX_GROUP;
 use zajil_model::people::address::Address;
 use zajil_model::time::{Mono, Timestamp};
 
@@ -117,6 +118,15 @@ enum PlaceState {
 impl Places {
     pub(super) fn is_idle(&self) -> bool {
         self.0.iter().all(PlacesInCount::is_idle)
+    }
+
+    /// Returns how many more messages a window needs, because those that ask together have to be in
+    /// it. A group lasts longer by twice the answer time, and nearly two groups have verdicts.
+    pub(super) fn asking_ahead(&self, rate: f64) -> usize {
+        if self.is_idle() {
+            return 0;
+        }
+        MAX_GROUP.min((rate * (1.0 + 4.0 * self.answer_time().as_secs_f64())) as usize)
     }
 
     /// Notes the submission of a message, so that its places are not given back.

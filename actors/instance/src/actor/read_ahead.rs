@@ -6,7 +6,6 @@ use std::sync::Arc;
 use zajil_model::instance::send_window::spread_window_size;
 use zajil_model::message::lifecycle::{MessageEvent, Status};
 use zajil_model::message::{Chunk, MessageRef, Queue};
-use zajil_model::opt_outs::marketing_cap::MAX_GROUP;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::MessageRecord;
 
@@ -33,12 +32,7 @@ impl InstanceState {
             return;
         }
         let target = if self.me.context.has_window_room() {
-            // The messages that ask the marketing cap together have to be in the window.
-            let asking = if self.places.is_idle() {
-                0
-            } else {
-                MAX_GROUP.min(self.outbox.rate() as usize)
-            };
+            let asking = self.places.asking_ahead(self.outbox.rate());
             asking + spread_window_size(self.outbox.rate(), self.me.handle.shard())
         } else {
             MIN_WINDOW

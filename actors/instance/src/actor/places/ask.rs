@@ -20,7 +20,7 @@ use crate::actor::{InstanceMsg, InstanceState};
 /// so that the marketing cap finds rows to ask for.
 const fn left_at_next_ask(count: Count, group: usize) -> usize {
     match count {
-        Count::Contact => group / 2,
+        Count::Contact => group * 3 / 4,
         _ => group / 4,
     }
 }

@@ -13,7 +13,7 @@ use zajil_model::people::phone::Phone;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_storage::MessageRecord;
 
-use super::Shop;
+use super::{CAMPAIGN_SECONDS, Shop};
 use crate::support::phone;
 
 /// The promise: a message obeys its contact as it was at most this long before it left.
@@ -160,8 +160,8 @@ impl Ledger {
         let mut odd = people.symmetric_difference(&campaign.people);
         let odd = odd.find(|at| self.current(**at).standing != Standing::Gone);
         assert_eq!(odd, None, "{people:?}");
-        // A node that dies has stored the attempts of about a second.
-        let in_flight = self.states.len().div_ceil(100);
+        // In a test cluster, a killed engine stores attempts until its lease ends, within 7 seconds.
+        let in_flight = (7 * self.states.len()).div_ceil(CAMPAIGN_SECONDS as usize);
         assert!(
             unknown <= campaign.deaths * in_flight,
             "{unknown} are unknown"

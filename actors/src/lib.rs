@@ -22,6 +22,7 @@
 //! |---|---|
 //! | `instance`, `batch`, `key_quota`, `webhooks` | one kind of actor each |
 //! | `contacts` | contacts with their groups and columns, and their writer |
+//! | `reading` | reads the rows of lists, for batches and imports |
 //! | `limits` | the limits on sending that all numbers of an account share |
 //! | `records` | what is stored apart from messages, such as accounts and files |
 //! | `runtime` | rows, timers, supervision, and requests between nodes |

@@ -415,10 +415,10 @@ routes! {
         reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],
     }
 
-    /// Lists the rows that a campaign has left out, in the order of its list.
+    /// Lists the rows that a campaign has left out.
     ///
-    /// Contacts that did not meet the filter are only counted. A page may be short or empty. Read on
-    /// until `next_cursor` is `null`.
+    /// They are in the order of the list. Contacts that did not meet the filter are only counted. A
+    /// page may be short or empty. Read on until `next_cursor` is `null`.
     ListLeftOutRows {
         list_left_out_rows: GET "/batches/{id}/left-out",
         access: User(Viewer),

@@ -73,7 +73,8 @@ async fn lines(server: &TestServer, id: BatchId) -> Lines {
     }
     // This format has one line for all errors of a row. Those have commas, so count from the end.
     for row in download("refused.csv?format=excel").await.lines().skip(1) {
-        add(row.rsplit(',').nth(2).unwrap(), "", "refused");
+        let line = row.rsplit(',').nth(2).unwrap();
+        add(line.trim_matches('"'), "", "refused");
     }
     lines
 }
@@ -112,6 +113,21 @@ async fn edit_keeps_lines_reasons_and_counts() {
     for name in counts.split(' ') {
         assert_eq!(after[name].as_u64(), counted[name].as_u64(), "{name}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn edit_keeps_the_lines_of_several_blocks() {
+    let (server, new) = to_abha().await;
+    let filtered = [(5, "yes", "Baha")].repeat(990);
+    let last = [(7, "yes", "Abha")];
+    let rows = [&EVERY_REASON[..], &filtered, &EVERY_REASON, &last].concat();
+    let old = filled(&server, new, &csv(&rows)).await;
+    let before = lines(&server, old).await;
+
+    let id = replace(&server, old, json!({ "content": "Hello" })).await;
+
+    assert_eq!(before.len(), rows.len());
+    assert_eq!(lines(&server, id).await, before);
 }
 
 #[tokio::test(start_paused = true)]
@@ -270,7 +286,7 @@ fn edit() -> impl Strategy<Value = Value> {
 }
 
 fn cases() -> u32 {
-    let is_long = std::env::var("ZAJIL_TEST_LONG").is_ok_and(|value| value != "0");
+    let is_long = std::env::var_os("ZAJIL_TEST_LONG").is_some_and(|value| value != "0");
     if is_long { 500 } else { 10 }
 }
 

@@ -16,6 +16,7 @@ use zajil_model::contacts::column::consent::StoredConsent;
 use zajil_model::id::InstanceId;
 use zajil_model::message::MessageRef;
 use zajil_model::people::address::Address;
+use zajil_model::people::phone::Phone;
 use zajil_model::people::zone::Zone;
 use zajil_transport::TransportFactory;
 
@@ -165,6 +166,9 @@ impl<'a> RowJudge<'a> {
             vec![Vec::new(); own.len()]
         };
         let person = |(own, mut all): (Address, Vec<Address>)| {
+            let phones = all.iter().filter_map(Address::phone);
+            let renumbered = Vec::from_iter(phones.filter_map(Phone::across_renumbering));
+            all.extend(renumbered.into_iter().map(Address::Phone));
             all.retain(|other| other.duplicate_key() != own.duplicate_key());
             all.insert(0, own);
             all

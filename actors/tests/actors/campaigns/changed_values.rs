@@ -166,6 +166,9 @@ async fn failed_append_loses_no_changed_text() {
         let shop = Shop::open(false, 1).await;
         let id = shop.reminder(|_| {}).await;
         shop.set(0, &[("Due", "50")]).await;
+        shop.nodes
+            .whatsapp()
+            .set_script(json!({ "idempotent": false }));
         shop.faults.refuse_outcomes(usize::from(!is_stored));
         shop.faults.fail_durable_claims(usize::from(is_stored));
 
@@ -277,7 +280,7 @@ async fn rows_that_fail_the_filter_are_skipped_however_many() {
 #[tokio::test(start_paused = true)]
 async fn group_that_is_refilled_in_any_order_loses_nobody() {
     const PEOPLE: usize = 200;
-    // These steps give the order of the list, its reverse, and a scattered one.
+    // The people come back against the order of the list, in that order, or scattered.
     for step in [1, PEOPLE - 1, 77] {
         let shop = Shop::open(false, PEOPLE as u64).await;
         let id = shop.reminder(|_| {}).await;

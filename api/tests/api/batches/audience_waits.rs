@@ -22,7 +22,8 @@ pub(crate) fn opens_soon() -> Value {
     json!({ "time_zone": "UTC", "windows": [{ "days": ["fri"], "from": "08:05", "to": "20:00" }] })
 }
 
-/// Returns a batch to three people that has passed its check, and waits for its sending hours.
+/// Returns a batch to three people that has passed its check, and waits for its sending hours. The
+/// newest contact comes first.
 async fn checked_batch() -> (TestServer, BatchId) {
     let server = with_club(3).await;
     set_cities(&server, ["Abha"; 3]).await;
@@ -42,7 +43,7 @@ async fn set_cities(server: &TestServer, cities: [&str; 3]) {
         &format!("phone,City\n{}", String::from_iter(rows)),
     )
     .await;
-    assert_eq!(imported.status, 200, "{}", imported.text);
+    assert_eq!(imported.status, 201, "{}", imported.text);
 }
 
 async fn leave_club(server: &TestServer, people: &[u8]) {
@@ -167,11 +168,11 @@ async fn somebody_who_reads_after_the_start_is_skipped() {
 async fn last_row_of_a_former_member_is_skipped_at_once() {
     let (server, id) = checked_batch().await;
 
-    leave_club(&server, &[3]).await;
+    leave_club(&server, &[1]).await;
 
     assert_eq!(
         fates(&server, id).await,
-        ["01 sent", "02 sent", "03 left_group"]
+        ["01 left_group", "02 sent", "03 sent"]
     );
 }
 
@@ -201,7 +202,7 @@ async fn batch_waits_for_a_repair_and_continues_by_itself() {
 #[tokio::test(start_paused = true)]
 async fn former_members_are_skipped_after_a_quarter_of_an_hour() {
     let (server, id) = checked_batch().await;
-    leave_club(&server, &[1, 2]).await;
+    leave_club(&server, &[2, 3]).await;
 
     sleep(Duration::from_mins(5 + 14)).await;
     assert_eq!(shown(&server, id).await["by_status"]["pending"], 3);
@@ -210,7 +211,7 @@ async fn former_members_are_skipped_after_a_quarter_of_an_hour() {
     assert_eq!(shown(&server, id).await["state"], "finished");
     assert_eq!(
         fates(&server, id).await,
-        ["01 left_group", "02 left_group", "03 sent"]
+        ["01 sent", "02 left_group", "03 left_group"]
     );
 }
 
@@ -223,12 +224,12 @@ async fn wait_ends_in_a_pause_and_a_resume_skips() {
         ),
         (
             "invalid_values",
-            "01 invalid_values, 02 invalid_values, 03 sent",
+            "01 sent, 02 invalid_values, 03 invalid_values",
         ),
     ] {
         let (server, id) = checked_batch().await;
         if rule == "invalid_values" {
-            set_cities(&server, ["", "", "Abha"]).await;
+            set_cities(&server, ["Abha", "", ""]).await;
         } else {
             leave_club(&server, &[1, 2, 3]).await;
         }

@@ -94,7 +94,7 @@ async fn nobody_is_told_what_they_owed_at_the_start() {
 
     let expected = "01 not_in_filter, 02 excluded, 03 contact_deleted, 04 sent";
     assert_eq!(fates(&server, id).await.join(", "), expected);
-    assert_eq!(messages(&server, id).await.1[3], "50 due");
+    assert_eq!(messages(&server, id).await.1[0], "50 due");
 }
 
 #[tokio::test(start_paused = true)]
@@ -119,7 +119,7 @@ async fn changed_row_keeps_its_id_and_its_line() {
     assert_eq!(row_of(&server, id, 2).await, row);
     assert_eq!(line().await, "2 50");
     let message = server.get(&format!("/messages/{row}")).await.data();
-    assert_eq!(message["content"], "50 due");
+    assert_eq!(message["payload"]["content"], "50 due");
     let listed = server.get("/messages").await.data();
     assert_eq!(
         (&listed["total"], &listed["data"][1]["content"]),
@@ -226,8 +226,8 @@ async fn campaign_that_paused_itself_says_what_is_at_stake() {
 #[tokio::test(start_paused = true)]
 async fn values_also_change_after_the_first_message_unless_fixed() {
     for (mode, expected) in [
-        ("checked", ["900 due", "50 due", "30 due"]),
-        ("fixed", ["900 due", "700 due", "300 due"]),
+        ("checked", ["300 due", "50 due", "90 due"]),
+        ("fixed", ["300 due", "700 due", "900 due"]),
     ] {
         let (server, id) = with_reminder(json!({
             "rate": { "count": 1, "per": "minute" }, "start_at": null, "start_now": true,
@@ -255,14 +255,14 @@ async fn retry_sends_the_current_values() {
         fates(&server, retry).await,
         ["01 not_in_filter", "02 sent", "03 sent"]
     );
-    assert_eq!(messages(&server, retry).await.1[1..], ["50 due", "300 due"]);
+    assert_eq!(messages(&server, retry).await.1[..2], ["300 due", "50 due"]);
     assert_eq!(messages(&server, first).await.1[1], "700 due");
 }
 
 #[tokio::test(start_paused = true)]
 async fn test_message_has_the_current_values() {
     let (server, id) = with_reminder(json!({})).await;
-    owe(&server, ["50", "", "300"]).await;
+    owe(&server, ["900", "", "50"]).await;
     let test = async |row: u32| {
         post(
             &server,
@@ -276,7 +276,10 @@ async fn test_message_has_the_current_values() {
     let (sent, refused) = (test(0).await.data(), test(1).await);
 
     let message = format!("/messages/{}", sent[0]["message_id"]);
-    assert_eq!(server.get(&message).await.data()["content"], "50 due");
+    assert_eq!(
+        server.get(&message).await.data()["payload"]["content"],
+        "50 due"
+    );
     assert_eq!(refused.field_causes(), ["row: test_values_invalid"]);
 }
 
@@ -354,12 +357,12 @@ async fn first_value_of_a_contact_replaces_the_default() {
 
 #[tokio::test(start_paused = true)]
 async fn follow_up_obeys_the_contacts_unless_it_or_its_source_is_fixed() {
-    let as_sent = (ALL_SENT, ["Still 90", "Still 700"]);
+    let as_sent = (ALL_SENT, ["Still 700", "Still 90"]);
     let current = (
         ["01 sent", "02 sent", "03 contact_deleted"],
-        ["Still 90", "Still 50"],
+        ["Still 50", "Still 90"],
     );
-    let as_uploaded = (ALL_SENT, ["Still 900", "Still 700"]);
+    let as_uploaded = (ALL_SENT, ["Still 700", "Still 900"]);
     for (modes, (expected, texts)) in [
         (["checked", "checked"], current),
         (["checked", "fixed"], as_sent),
@@ -380,6 +383,6 @@ async fn follow_up_obeys_the_contacts_unless_it_or_its_source_is_fixed() {
         post(&server, second, "start", json!({})).await;
 
         assert_eq!(fates(&server, second).await, expected, "{modes:?}");
-        assert_eq!(messages(&server, second).await.1[..2], texts, "{modes:?}");
+        assert_eq!(messages(&server, second).await.1[1..], texts, "{modes:?}");
     }
 }

@@ -59,7 +59,7 @@ async fn backup_and_carry_over_know_a_changed_text() {
                 .rev()
                 .map(|row| row.message().payload.headline()),
         );
-        assert_eq!(shown, ["Hi Member 0", "Hi Nora"], "{backup_at}");
+        assert_eq!(shown, ["Hi Nora", "Hi Member 0"], "{backup_at}");
         assert_eq!(site.world.whatsapp.texts(), shown);
     }
 }

@@ -51,6 +51,8 @@ pub struct AudienceReader<'a> {
 /// What the sender should know about the batches that were read so far.
 #[derive(Debug, Default)]
 pub struct Gaps {
+    /// Number of refused rows that were taken from a replaced draft, with their errors.
+    pub kept_refusals: u64,
     /// Batches with rows whose columns are not stored.
     pub without_cells: BTreeSet<BatchId>,
     /// Numbers of rows that retention has deleted, whatever their outcome was.
@@ -256,7 +258,7 @@ impl<'a> AudienceReader<'a> {
                 }
             }
             let mut header = None;
-            if !self.is_exclusion && record.is_checked() && !record.life().keeps_values {
+            if !self.is_exclusion {
                 header = Some(self.contact_header().await?);
             }
             return Ok(Some(Source::Batch(Box::new(BatchSource {

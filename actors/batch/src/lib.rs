@@ -46,6 +46,7 @@ use run::kind::{BatchKind, LoadedBatch};
 use start::check::MAX_CONCURRENT_CHECKS;
 use start::order::list::MAX_CONCURRENT_LISTS;
 use start::order::wait::OrderStatus;
+use turn::history::AccountInstances;
 use upload::UploadCache;
 
 pub mod attempts;
@@ -124,6 +125,7 @@ struct BatchesInner {
     lists: Semaphore,
     parts: rows::part_append::PartLocks,
     neighbours: NeighbourCache,
+    instances: AccountInstances,
     retried_totals: attempts::retried::TotalsCache,
 }
 
@@ -210,6 +212,7 @@ impl Batches {
         let inner = Arc::new_cyclic(|inner| BatchesInner {
             open: OwnedActors::start(BatchKind::new(ports.clone(), inner.clone()), tasks),
             neighbours: NeighbourCache::new(&ports),
+            instances: AccountInstances::new(&ports),
             ports,
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),

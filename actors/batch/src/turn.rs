@@ -63,9 +63,13 @@ impl<'a> RowJudge<'a> {
                 .follows_contacts(record.account, &record.audience)
                 .await?;
         if is_follow_up || rules.audience().has_contacts() || rules.exclude().has_contacts() {
-            let header = batches
-                .contact_header(record.account, &record.text.variables)
+            let names = batches
+                .0
+                .ports
+                .contacts
+                .stored_names(record.account)
                 .await?;
+            let header = ContactHeader::new(names, &record.text.variables);
             let wording = Wording::parse(&record.text);
             let names = Vec::from_iter(header.names.iter().map(String::as_str));
             let uses = wording

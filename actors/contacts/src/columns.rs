@@ -121,7 +121,8 @@ impl Contacts {
         })
     }
 
-    pub(crate) async fn stored_names(&self, account: AccountId) -> Result<ColumnNames, StoreError> {
+    /// Needs one request, but may still name a column that no contact has any more.
+    pub async fn stored_names(&self, account: AccountId) -> Result<ColumnNames, StoreError> {
         let names = NAMES.row(account, ()).get(self.store()).await?;
         Ok(names.unwrap_or_default())
     }

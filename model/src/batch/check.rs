@@ -38,7 +38,7 @@ pub struct Checked {
     pub began_at: Timestamp,
     /// Set if a counted start has too many people. The check has then changed no row.
     pub refusal: Option<TooManyPeople>,
-    /// Set if the batch pauses. The check has then changed no row.
+    /// Set if the batch pauses. The check has then skipped no row.
     pub pause: Option<CheckPause>,
 }
 

@@ -17,6 +17,9 @@ use crate::message::{Payload, Purpose};
 
 pub mod brake;
 
+/// Fewer invalid rows among many skipped ones are mistakes in single contacts, and not in an import.
+const MIN_BROKEN_ROWS: u64 = 3;
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum RowVerdict {
     #[default]
@@ -282,7 +285,9 @@ impl Tally {
         self.left_groups + self.invalid + self.unclear + self.lost_outcomes
     }
 
+    /// Rows that are skipped anyway do not show that the values of the others are intact.
     pub const fn is_mostly_suspect(&self) -> bool {
-        self.suspects() * 2 > self.rows
+        let is_broken = self.invalid >= MIN_BROKEN_ROWS && self.invalid > self.to_send;
+        self.suspects() * 2 > self.rows || is_broken
     }
 }

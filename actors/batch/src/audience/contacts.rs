@@ -7,8 +7,8 @@ use zajil_actors_contacts::ContactScan;
 use zajil_actors_reading::{BLOCK_BYTES, BLOCK_ROWS, NewRow, UploadRow};
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::contacts::Contact;
-use zajil_model::contacts::column::are_same;
 use zajil_model::contacts::column::consent::{ANSWERS_COLUMN, AskedColumns};
+use zajil_model::contacts::column::{ColumnNames, are_same};
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
 
@@ -45,11 +45,17 @@ impl Batches {
         defaults: &[(String, String)],
     ) -> Result<ContactHeader, StoreError> {
         let names = self.0.ports.contacts.column_names(account).await?;
+        Ok(ContactHeader::new(names, defaults))
+    }
+}
+
+impl ContactHeader {
+    pub(crate) fn new(names: ColumnNames, defaults: &[(String, String)]) -> Self {
         let (has_answers, asked, columns) =
             (names.has_answers, names.asked.clone(), names.into_names());
         let has_default =
             |column: &&String| defaults.iter().any(|(name, _)| are_same(name, column));
-        Ok(ContactHeader {
+        Self {
             has_answers,
             asked,
             with_default: columns.iter().filter(has_default).cloned().collect(),
@@ -58,11 +64,9 @@ impl Batches {
                 .into_iter()
                 .chain(columns)
                 .collect(),
-        })
+        }
     }
-}
 
-impl ContactHeader {
     pub(crate) fn row(&self, contact: &Contact) -> NewRow {
         let mut variables =
             Vec::from_iter(self.names.iter().map(|name| (name.clone(), String::new())));

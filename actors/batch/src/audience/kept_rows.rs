@@ -24,6 +24,7 @@ use zajil_tasks::boxed;
 use super::Gaps;
 use super::contacts::ContactHeader;
 use crate::Batches;
+use crate::definition::store::PROGRESS;
 use crate::rows::cells::{CellReader, Cells};
 use crate::rows::left_out::{LeftOutRow, LeftOutRows};
 use crate::rows::list_order::{Cursor, ListOrder, row_of};
@@ -58,6 +59,9 @@ struct OtherRows {
     refused: VecDeque<RefusedRow>,
     last_refused: Option<u64>,
     has_all_refused: bool,
+    /// The rows that the filter has left out, without those that were read so far. In the end, they
+    /// are the contacts that were only counted.
+    filtered: u64,
 }
 
 impl Batches {
@@ -71,6 +75,7 @@ impl Batches {
         let header = self
             .contact_header(new.account, &new.text.variables)
             .await?;
+        let progress = PROGRESS.row(old.id, ()).get(self.store()).await?;
         Ok(Box::new(KeptRows {
             batches: self.clone(),
             account: old.account,
@@ -87,6 +92,7 @@ impl Batches {
                 refused: VecDeque::new(),
                 last_refused: None,
                 has_all_refused: false,
+                filtered: progress.unwrap_or_default().not_in_filter,
             },
             wording: Wording::parse(&old.text),
             defaults: old.text.variables.clone(),
@@ -116,12 +122,19 @@ impl KeptRows {
             others.read(&self.batches, self.account, self.batch).await?;
             if let Some((number, row)) = others.take_before(end) {
                 if self.cursor.pass_row(number) && is_kept(&row.source) {
+                    gaps.kept_refusals += u64::from(row.source.left_out.is_none());
                     block.push(row);
                 }
                 continue;
             }
             let Some(record) = self.next_message.take() else {
-                break;
+                if others.filtered == 0 || !self.keeps_groups {
+                    break;
+                }
+                others.filtered -= 1;
+                let is_new = self.cursor.pass_row(self.cursor.next);
+                block.extend(is_new.then(UploadRow::blank));
+                continue;
             };
             let message = record.message();
             let mut source = RowSource {
@@ -163,12 +176,12 @@ impl KeptRows {
             let row = Ok(row);
             block.push(UploadRow { row, source });
         }
-        self.renew(&mut block).await?;
+        self.follow_contacts(&mut block).await?;
         Ok(block)
     }
 
     /// The row of a deleted contact stays as it is, and the check at the start skips it.
-    async fn renew(&self, block: &mut [UploadRow]) -> Result<(), BatchError> {
+    async fn follow_contacts(&self, block: &mut [UploadRow]) -> Result<(), BatchError> {
         let Some(header) = &self.header else {
             return Ok(());
         };
@@ -223,6 +236,8 @@ impl OtherRows {
                 (refused.row, refused.errors, refused.source)
             } else {
                 let row = self.left_out.pop_front_if(|row| row.position < end)?;
+                let is_filtered = row.why == LeftOut::NotInFilter;
+                self.filtered = self.filtered.saturating_sub(u64::from(is_filtered));
                 (row.position, RowErrors::new(), row.into_source())
             };
         // An erasure must still hide the row, although the new batch may be created after it.

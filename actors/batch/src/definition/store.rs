@@ -292,6 +292,7 @@ pub fn state_for_part(record: &BatchRecord, instance: InstanceId) -> PartState {
         .paused_since
         .unwrap_or(record.life().created_at);
     let (is_checked, judges_lists) = (record.is_checked(), record.judges_lists());
+    // Also a timer: the instance looks at the gates of a part again only if the part has an end.
     let has_end =
         record.rules.hours.is_some() || record.rules.end_at.is_some() || is_checked || judges_lists;
     let is_under_way = matches!(phase, PartPhase::Running | PartPhase::Paused);

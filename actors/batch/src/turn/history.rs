@@ -4,14 +4,17 @@
 //! batch once instead.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_actors_reading::BLOCK_ROWS;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::batch::audience::{Audience, EarlierRows, SourceKind};
 use zajil_model::batch::auto_retry::{PastMessage, is_overtaken};
 use zajil_model::batch::turn::{EarlierOutcome, History};
-use zajil_model::id::InstanceId;
+use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::MessageRef;
 use zajil_model::people::address::Address;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord};
@@ -19,11 +22,22 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord};
 use super::RowJudge;
 use crate::attempts::Campaign;
 use crate::rows::people::Person;
-use crate::types::BatchError;
+use crate::types::{BatchError, BatchPorts};
 
 /// How many of a person's newest messages an automatic retry reads. It comes about a day after its
 /// row, and even a long conversation has fewer messages in that time.
 const MAX_RECENT: usize = 200;
+
+/// By how much a row may be dated before its batch, if a clock was wrong.
+const CLOCK_ERROR: Duration = Duration::from_hours(24);
+
+/// More accounts than have an automatic retry running on one node.
+const CACHED_ACCOUNTS: usize = 1_000;
+
+/// The instances of each account, each with whether it is simulated. All instances of a retry ask
+/// for them about once a second, and there may be thousands.
+#[derive(Debug)]
+pub(crate) struct AccountInstances(ReadCache<AccountId, Arc<[(InstanceId, bool)]>, BatchError>);
 
 /// The people who have the outcomes that a batch takes or excludes.
 #[derive(Debug, Default)]
@@ -38,6 +52,17 @@ struct Selected {
     people: FxHashSet<u64>,
     /// Whether retention has deleted rows of the earlier batches.
     has_gaps: bool,
+}
+
+impl AccountInstances {
+    pub(crate) fn new(ports: &BatchPorts) -> Self {
+        Self(ReadCache::new(
+            CACHED_ACCOUNTS,
+            Lifetime::SETTINGS,
+            &ports.clock,
+            &ports.tracker,
+        ))
+    }
 }
 
 impl EarlierPeople {
@@ -188,6 +213,9 @@ impl RowJudge<'_> {
         let filter = &ListFilter {
             instances: Vec::from_iter(instances),
             account: Some(self.record.account),
+            from: batches()
+                .map(|batch| batch.life().created_at - CLOCK_ERROR)
+                .min(),
             batch: ids.pop_first().filter(|_| ids.is_empty()),
             ..ListFilter::default()
         };
@@ -205,7 +233,7 @@ impl RowJudge<'_> {
             }
             Ok::<_, BatchError>(messages)
         };
-        read_all(Vec::from_iter(people.iter().map(|person| search(person)))).await
+        read_all(Vec::from_iter(people.iter().map(&search))).await
     }
 
     /// Meta counts attempts for each person. Without this search, the retries of a daily offer would
@@ -247,9 +275,21 @@ impl RowJudge<'_> {
     /// A message of a simulated number has not reached a real person.
     async fn similar_instances(&self) -> Result<Vec<InstanceId>, BatchError> {
         let (directory, account) = (&self.batches.0.ports.directory, self.record.account);
-        let ids = directory.instance_ids(account).await?;
-        let mut all = directory.instances_at(account, &ids).await?;
-        all.retain(|instance| instance.is_simulated() == self.record.is_simulated());
-        Ok(Vec::from_iter(all.iter().map(|instance| instance.id)))
+        let read = || {
+            let directory = directory.clone();
+            async move {
+                let ids = directory.instance_ids(account).await?;
+                let all = directory.instances_at(account, &ids).await?;
+                Ok(all
+                    .iter()
+                    .map(|instance| (instance.id, instance.is_simulated()))
+                    .collect())
+            }
+        };
+        let all = self.batches.0.instances.0.get(&account, read).await?;
+        let similar = all
+            .iter()
+            .filter(|(_, is_simulated)| *is_simulated == self.record.is_simulated());
+        Ok(similar.map(|(id, _)| *id).collect())
     }
 }

@@ -48,14 +48,7 @@ impl InstanceState {
             place => place,
         };
         let purpose = || self.opt_outs.purpose_of(message);
-        let (queue, judged) = (message.chunk().queue, self.judged(message.id()));
-        let closed_until = |zone| {
-            let hours = self
-                .inbox
-                .part_state(queue.batch()?)?
-                .hours_in(Some(zone))?;
-            hours.span(now).opens_at()
-        };
+        let judged = self.judged(message.id());
         MessageFacts {
             is_prepared,
             hold: holds
@@ -78,7 +71,7 @@ impl InstanceState {
                 .flatten(),
             contact: self.place(Count::Contact, message, is_prepared),
             skip: judged.and_then(|row| row.verdict.reason_to_skip()),
-            closed_until: judged.and_then(|row| row.moved_to).and_then(closed_until),
+            closed_until: judged.and_then(|row| self.closed_until(message, row)),
             marketing_cap: self.place(Count::MarketingCap, message, is_prepared),
             ..MessageFacts::default()
         }

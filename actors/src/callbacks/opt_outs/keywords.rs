@@ -181,10 +181,10 @@ impl Callbacks {
         });
         sent.sort_by_key(|record| Reverse(left_at(record)));
         if let Some(quoted) = answer.quoted.filter(|_| answer.is_quote()) {
-            let quoted = Vec::from_iter(self.node.store.message(quoted).await?);
-            sent.extend(changed_texts::apply(&*self.node.store, quoted).await?);
+            sent.extend(self.node.store.message(quoted).await?);
         }
-        Ok(sent)
+        // A row may have left in another language than it was stored in.
+        changed_texts::apply(&*self.node.store, sent).await
     }
 
     /// Returns when the person, or staff outside Zajil, last wrote before the reply. A "No" after

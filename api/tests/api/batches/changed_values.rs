@@ -356,17 +356,16 @@ async fn first_value_of_a_contact_replaces_the_default() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn follow_up_obeys_the_contacts_unless_it_or_its_source_is_fixed() {
+async fn follow_up_obeys_the_contacts_unless_it_is_fixed() {
     let as_sent = (ALL_SENT, ["Still 700", "Still 90"]);
     let current = (
         ["01 sent", "02 sent", "03 contact_deleted"],
         ["Still 50", "Still 90"],
     );
-    let as_uploaded = (ALL_SENT, ["Still 700", "Still 900"]);
     for (modes, (expected, texts)) in [
         (["checked", "checked"], current),
         (["checked", "fixed"], as_sent),
-        (["fixed", "checked"], as_uploaded),
+        (["fixed", "checked"], current),
     ] {
         let (server, first) = with_reminder(json!({ "audience_mode": modes[0] })).await;
         owe(&server, ["90", "700", "300"]).await;

@@ -139,7 +139,9 @@ impl InstanceState {
                 // A copy that may yet lose its row would take the person's place from the winner.
                 && (count == Count::Original
                     || self.place(Count::Original, message, false) == Place::Granted)
-                // So would a row that is going to be skipped.
+                // An erased person has no contact, which must not look like a broken import.
+                && (count != Count::Contact || !self.opt_outs.is_erased(entry))
+                // A row that is going to be skipped would take a place from another message.
                 && (count != Count::MarketingCap || self.has_passed(message))
         };
         let next = std::iter::once(first).chain(self.window.ready_of(first.queue));

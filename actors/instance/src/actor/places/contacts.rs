@@ -55,10 +55,26 @@ impl InstanceState {
         (self.me.now() < place.use_by).then_some(&place.judged)
     }
 
+    /// Returns when the zone opens to which the contact of a row has moved.
+    pub(in crate::actor) fn closed_until(
+        &self,
+        row: &MessageRef,
+        judged: &JudgedRow,
+    ) -> Option<Timestamp> {
+        let zone = Some(judged.moved_to?);
+        let hours = self
+            .inbox
+            .part_state(row.chunk().queue.batch()?)?
+            .hours_in(zone)?;
+        hours.span(self.me.now()).opens_at()
+    }
+
     pub(super) fn has_passed(&self, message: &MessageRef) -> bool {
-        let is_skipped = |row: &JudgedRow| row.verdict.reason_to_skip().is_some();
+        let is_stopped = |row: &JudgedRow| {
+            row.verdict.reason_to_skip().is_some() || self.closed_until(message, row).is_some()
+        };
         self.place(Count::Contact, message, false) == Place::Granted
-            && !self.judged(message.id()).is_some_and(is_skipped)
+            && !self.judged(message.id()).is_some_and(is_stopped)
     }
 
     /// Gives a row the text of its verdict, unless an earlier attempt may have arrived. Call this
@@ -66,7 +82,8 @@ impl InstanceState {
     pub(in crate::actor) fn change_text(&mut self, row: &mut WindowEntry<QueuedMessage>) {
         let item = &mut row.item;
         if let Some(RowVerdict::SendChanged(text)) = self.judged(row.id).map(|row| &row.verdict)
-            && !item.doubtful
+            // A restore also doubts rows without attempts. Nobody knows what those may have sent.
+            && !(item.doubtful && row.attempts > 0)
         {
             item.message = item
                 .message
@@ -143,7 +160,11 @@ impl InstanceState {
     }
 
     fn question(&self, queue: Queue, rows: Vec<MessageRef>) -> Question {
-        let waiting = self.window.ready_of(queue).map(|row| &row.item.message);
+        let waiting = self
+            .window
+            .ready_of(queue)
+            .filter(|row| !self.opt_outs.is_erased(row));
+        let waiting = waiting.map(|row| &row.item.message);
         let others = waiting.filter(|other| rows.iter().all(|row| row.id() != other.id()));
         let mut sample = Vec::from_iter(
             others

@@ -41,6 +41,24 @@ fn only_a_majority_of_suspects_stops_a_queue() {
 }
 
 #[test]
+fn broken_import_stops_a_queue_although_most_have_paid() {
+    for (to_send, invalid, waits) in [(0, 40, true), (0, 3, true), (0, 2, false), (20, 20, false)] {
+        let rows = Tally {
+            to_send,
+            ..found(0, invalid)
+        };
+
+        let cause = Brake::after(None, Some(rows), at(0)).and_then(|brake| brake.cause(at(0)));
+
+        assert_eq!(
+            cause,
+            waits.then_some(BrakeCause::InvalidValues),
+            "{rows:?}"
+        );
+    }
+}
+
+#[test]
 fn queue_asks_again_after_three_seconds_or_a_clock_set_back() {
     let brake = after(&[(10, Some(100))]).unwrap();
 

@@ -16,6 +16,7 @@ use zajil_model::id::BatchId;
 use zajil_model::instance::wait::WaitDetail;
 use zajil_model::message::refusal::Reason;
 use zajil_model::time::Clock as _;
+use zajil_storage::transfer::restore_marks;
 
 use super::seconds;
 use crate::support::whatsapp::DECLINED;
@@ -220,6 +221,26 @@ async fn changed_text_has_the_token_of_its_row() {
 
     let token = shop.nodes.engine().link_token(row);
     assert_eq!(shop.nodes.whatsapp().texts(), [format!("50 {token}")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn resend_after_a_restore_has_the_current_values() {
+    let mut shop = Shop::open(false, 2).await;
+    let id = shop.checked_reminder().await;
+    shop.nodes.engine().drain(Duration::from_secs(10)).await;
+    seconds(600).await;
+    let marks = restore_marks(shop.clock.now());
+    shop.nodes.store().write(marks).await.unwrap();
+    shop.crash(id, true).await;
+    seconds(70).await;
+    shop.set(1, &[("Due", "50")]).await;
+
+    let plan = shop.nodes.engine().restore().release(true).await.unwrap();
+    let (record, restore) = (shop.record(id).await, shop.nodes.engine().restore());
+    restore.confirm(&record, false).await.unwrap();
+
+    assert_eq!(plan.tally.repeated, 2);
+    assert_eq!(shop.sent(id).await, amounts([100, 50]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -177,6 +177,20 @@ async fn last_row_of_a_former_member_is_skipped_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn erased_people_do_not_make_a_batch_wait() {
+    let server = with_club(5).await;
+    let id = to_club(&server, json!({ "sending_hours": opens_soon() })).await;
+    post(&server, id, "start", json!({})).await;
+
+    for person in [1, 2, 3] {
+        server.delete(&format!("/people/{}", number(person))).await;
+    }
+
+    assert_eq!(fates(&server, id).await, ["04 sent", "05 sent"]);
+    assert_eq!(shown(&server, id).await["state"], "finished");
+}
+
+#[tokio::test(start_paused = true)]
 async fn batch_waits_for_a_repair_and_continues_by_itself() {
     for cause in ["recipients_missing", "values_invalid"] {
         let (server, id) = checked_batch().await;

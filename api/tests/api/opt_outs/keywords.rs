@@ -8,6 +8,9 @@ use zajil_model::time::Timestamp;
 use zajil_transport::TransportEvent;
 
 use super::{OMAR, SARA, change_account, decide, doubtful, lift, statuses, template};
+use crate::batches::audience_checks::{SOON, fates};
+use crate::batches::audiences::create;
+use crate::contacts::import;
 use crate::support::TestServer;
 
 const PIZZA: &str = "Semana da pizza! Responda 2 para não receber mais.";
@@ -196,4 +199,37 @@ async fn stop_that_an_earlier_version_guessed_can_be_lifted() {
     );
 
     assert_eq!(statuses(&server, SARA).await, [201, 201]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn keyword_counts_in_the_language_that_a_row_has_left_in() {
+    let server = TestServer::new().await;
+    for (language, text) in [
+        ("en", "Our sale begins today."),
+        ("pt_BR", "Responda SAIR para não receber mais mensagens."),
+    ] {
+        let mut offer = template("sale", "Thanks");
+        (offer["language"], offer["components"][0]["text"]) = (json!(language), json!(text));
+        server.post("/channel-templates", offer).await;
+    }
+    let reads = async |language: &str| {
+        import(
+            &server,
+            "?group_id=5",
+            &format!("phone,Language\n{SARA},{language}"),
+        )
+        .await
+    };
+    reads("en").await;
+    let campaign = json!({
+        "name": "Sale", "instance": "my-instance", "audience": { "group_id": 5 }, "start_at": SOON,
+        "channel_template": { "name": "sale", "language": "en", "language_column": "Language" },
+    });
+    let id = create(&server, campaign).await;
+    reads("pt_BR").await;
+    assert!(fates(&server, id).await[0].ends_with("sent"));
+
+    answer(&server, SARA, &["Sair"]).await;
+
+    assert_eq!(statuses(&server, SARA).await, [403, 201]);
 }

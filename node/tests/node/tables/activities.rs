@@ -49,6 +49,7 @@ zajil_model::listed_enum! {
         IsContact,
         IsContactOfLargeAccount,
         IsInList,
+        GetsChangedText,
         TalkedToVersion02,
     }
 }
@@ -120,6 +121,7 @@ impl Activity {
                 add_contact(node, person).await;
             }
             Self::IsInList => send_batch(node, person).await,
+            Self::GetsChangedText => send_changed_text(node, person).await,
             Self::TalkedToVersion02 => {
                 send(node, person).await;
                 node.receive(person, text).await;
@@ -188,6 +190,26 @@ async fn send_batch(node: &TestNode, person: Person) {
     )
     .await;
     node.post(&format!("{path}/start"), &Value::Null).await;
+}
+
+/// Sends a batch to a contact that gets the words of its person after the row was made.
+async fn send_changed_text(node: &TestNode, person: Person) {
+    let group = person.number % 1_000;
+    let import = async |note: &str| {
+        let list = format!("phone,note\n{},{note}\n", person.phone());
+        node.upload(&format!("/contacts/import?group_id={group}"), list)
+            .await;
+    };
+    import("guest").await;
+    let batch = json!({
+        "name": "Eid", "instance": "my-instance", "content": "Hello {{note}}",
+        "audience": {"group_id": group},
+    });
+    let id = node.post("/batches", &batch).await["id"].take();
+    tokio::time::sleep(SETTLE).await;
+    import(person.words).await;
+    node.post(&format!("/batches/{id}/start"), &Value::Null)
+        .await;
 }
 
 /// Moves inbound messages and the channel's ids to the keys that version 0.2 gave them, and adds

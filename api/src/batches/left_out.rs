@@ -36,10 +36,9 @@ pub(super) async fn list_left_out_rows(call: &Call<ListLeftOutRows>) -> Answer<L
         && let Some(page) = unread.next_page().await?
     {
         reads += 1;
-        let behind = page.last().map(|row| row.position + 1);
         rows.extend(page.into_iter().filter(is_wanted));
         let first_of_next = rows.get(limit).map(|row| row.position);
-        next = first_of_next.or(behind.filter(|_| reads >= MAX_READS));
+        next = first_of_next.or((reads == MAX_READS).then_some(unread.from));
     }
     rows.truncate(limit);
     let people = Vec::from_iter(rows.iter().filter_map(|row| row.recipient.clone()));
@@ -54,7 +53,7 @@ pub(super) async fn list_left_out_rows(call: &Call<ListLeftOutRows>) -> Answer<L
     })
 }
 
-/// The rows have no index of people, so this reads all that were left out.
+/// The rows have no index of people, so this makes one read for every 10,000 rows of the batch.
 pub(crate) async fn of_person(
     caller: &Caller,
     id: BatchId,

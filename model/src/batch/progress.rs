@@ -69,12 +69,6 @@ crate::listed_enum! {
     }
 }
 
-impl LeftOut {
-    pub const fn counts_as_suppressed(self) -> bool {
-        !matches!(self, Self::Duplicate | Self::Excluded)
-    }
-}
-
 impl Progress {
     /// Returns the counts that the rows would have if they had arrived in one block.
     #[must_use]
@@ -94,7 +88,7 @@ impl Progress {
     }
 
     pub const fn leave_out(&mut self, why: LeftOut, is_from_list: bool) {
-        self.suppressed += why.counts_as_suppressed() as u64;
+        self.suppressed += !matches!(why, LeftOut::Duplicate | LeftOut::Excluded) as u64;
         match why {
             LeftOut::Duplicate => self.duplicates += 1,
             LeftOut::Excluded => {

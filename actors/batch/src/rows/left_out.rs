@@ -12,6 +12,7 @@ use zajil_actors_reading::{BLOCK_ROWS, RowSource};
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::batch::{BatchRecord, LeftOut};
 use zajil_model::message::Purpose;
+use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -30,6 +31,9 @@ pub struct LeftOutRow {
     #[serde(rename = "row")]
     pub position: u64,
     pub line: Option<u64>,
+    /// To what the row itself says no, whatever its reason is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no: Option<OptOutScope>,
     is_from_list: bool,
     #[serde(default, skip_serializing_if = "Not::not")]
     is_from_group: bool,
@@ -41,7 +45,8 @@ pub struct LeftOutRow {
 #[derive(Debug)]
 pub struct LeftOutRows {
     pages: ReceiptPages,
-    from: u64,
+    /// The position at which the next page begins.
+    pub from: u64,
     /// The positions below this one are numbers of the batch's list.
     own_rows: u64,
     purpose: Purpose,
@@ -63,6 +68,7 @@ impl LeftOutRow {
             why,
             position,
             line: source.line,
+            no: source.says_no.as_ref().map(|(_, scope)| *scope),
             is_from_list: !source.is_from_audience(),
             is_from_group: source.is_from_group(),
             origin_at: source.origin_at,
@@ -78,6 +84,7 @@ impl LeftOutRow {
         };
         RowSource {
             line: self.line,
+            says_no: self.recipient.clone().zip(self.no),
             left_out: Some((self.why, self.recipient)),
             origin_at: self.origin_at,
             copied_from: (!self.is_from_list).then_some(kind),
@@ -102,6 +109,14 @@ impl Batches {
                 rows.pages.drafts.truncate(place);
                 break;
             }
+        }
+        // A filter may have left out millions of contacts, whose pages are all empty.
+        if let [(_, only)] = rows.pages.drafts[..]
+            && only.rows_received == only.accepted + only.not_in_filter
+            && (only.not_in_filter == 0
+                || (!only.has_filtered_list && record.audience.batches.is_empty()))
+        {
+            rows.pages.drafts.clear();
         }
         // The receipt of a row may begin on the page before it.
         rows.pages.position = from.saturating_sub(BLOCK_ROWS as u64);
@@ -150,6 +165,7 @@ impl LeftOutRows {
                     why: LeftOut::NoConsent,
                     position: no.row,
                     line: no.line,
+                    no: Some(no.scope),
                     is_from_list: self.has_only_lists,
                     is_from_group: false,
                     origin_at: no.origin_at,
@@ -165,7 +181,15 @@ impl LeftOutRows {
             row.position >= self.from
         });
         rows.sort_by_key(|row| row.position);
+        let behind = rows.last().map_or(self.from, |row| row.position + 1);
+        self.from = behind.max(self.pages.position);
         Ok(Some(rows))
+    }
+
+    /// Whether the person of a row has refused the messages of the batch.
+    pub fn is_refusal(&self, row: &LeftOutRow) -> bool {
+        matches!(row.why, LeftOut::NoConsent | LeftOut::OptedOut)
+            || row.no.is_some_and(|scope| scope.suppresses(self.purpose))
     }
 
     /// Returns the number that a row has in the batch's list.

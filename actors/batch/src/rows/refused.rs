@@ -125,7 +125,7 @@ impl Batches {
                     let noes =
                         noes.map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));
                     let others = page.receipts.iter().flat_map(|own| &own.left_out);
-                    let others = others.filter_map(|row| {
+                    let others = others.filter(|row| row.no.is_none()).filter_map(|row| {
                         let why = ["left_out", row.why.label()];
                         Some((row.recipient.as_ref()?, row.position, why))
                     });

@@ -2,14 +2,14 @@
 //! request all rows that were left out.
 
 use zajil_actors::batch::{LeftOutRow, LeftOutRows};
+use zajil_model::batch::LeftOut;
 use zajil_model::message::lifecycle::Status;
 
 use super::outcomes::REPORT_HEADER;
 use crate::edge::response::StreamError;
 use crate::lists::csv_text::broken;
 
-/// An upload counts most of these rows under the same word. A report can be uploaded as a list,
-/// where this status says no for the person, so that a row without consent is not sent then.
+/// A report can be uploaded as a list, where this status says no for the person.
 pub(super) const STATUS: Status = Status::Suppressed;
 
 type Line = [String; REPORT_HEADER.len()];
@@ -20,23 +20,23 @@ pub(super) async fn next_lines(
     needs_status: bool,
 ) -> Result<Vec<Line>, StreamError> {
     while let Some(mut rows) = unread.next_page().await.map_err(broken)? {
-        rows.retain(|row| row.why.counts_as_suppressed() || !needs_status);
+        rows.retain(|row| unread.is_refusal(row) || !needs_status);
         if !rows.is_empty() {
-            return Ok(Vec::from_iter(
-                rows.iter().map(|row| line(row, unread.number_of(row))),
-            ));
+            return Ok(Vec::from_iter(rows.iter().map(|row| line(row, unread))));
         }
     }
     Ok(Vec::new())
 }
 
-fn line(row: &LeftOutRow, number: Option<u64>) -> Line {
+fn line(row: &LeftOutRow, rows: &LeftOutRows) -> Line {
     let text = |number: Option<u64>| number.map_or_default(|number| number.to_string());
     REPORT_HEADER.map(|column| match column {
         "recipient" => row.recipient.as_ref().map_or_default(ToString::to_string),
-        "status" if row.why.counts_as_suppressed() => STATUS.label().to_owned(),
+        "status" if rows.is_refusal(row) => STATUS.label().to_owned(),
+        // A list reads these words as neither a yes nor a no.
+        "status" if row.why == LeftOut::NeverAsked => "never asked".to_owned(),
         "error" => row.why.label().to_owned(),
-        "row" => text(number),
+        "row" => text(rows.number_of(row)),
         "line" => text(row.line),
         _ => String::new(),
     })

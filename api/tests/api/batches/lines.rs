@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use zajil_model::id::BatchId;
 
 use crate::batches::audience_checks::{
-    BUYERS, CLUB, change_group, contact_path, number, post, shown, to_club, with_club,
+    BUYERS, CLUB, change_group, contact_path, fates, number, post, shown, to_club, with_club,
 };
-use crate::batches::audiences::{batch, cancel_and_retry, create, filled, messages};
+use crate::batches::audiences::{batch, cancel_and_retry, create, filled, join_group, messages};
 use crate::batches::replacements::replace;
 use crate::batches::upload;
 use crate::support::{TestServer, run_case};
@@ -108,7 +108,9 @@ async fn edit_keeps_lines_reasons_and_counts() {
          9:no_consent 10:no_consent"
     );
     assert_eq!(lines(&server, id).await, before);
-    let after = shown(&server, id).await;
+    let again = post(&server, id, "replace", json!({ "content": "Hey" })).await;
+    assert!(again.has_cause("refused_rows_stay_out"), "{}", again.text);
+    let after = again.data();
     let counts = "rows_received taken duplicate_rows excluded not_in_filter no_consent refused";
     for name in counts.split(' ') {
         assert_eq!(after[name].as_u64(), counted[name].as_u64(), "{name}");
@@ -146,6 +148,52 @@ async fn cancelled_message_keeps_its_line_through_an_edit() {
     assert_eq!(lines.len(), 2);
     let mut excluded = lines.values().filter(|(_, reason)| reason == "excluded");
     assert_eq!(cancelled["recipient_number"], excluded.next().unwrap().0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_refusal_has_the_status_suppressed() {
+    let (server, new) = to_abha().await;
+    let rows = [(3, "yes"), (4, ""), (5, "no")].map(|(person, answer)| (person, answer, "Abha"));
+    let rows = [&rows[..], &[(6, "yes", "Baha"), (7, "no", "Baha")]].concat();
+    let old = filled(&server, new, &csv(&rows)).await;
+    let export = server.get(&format!("/people/{}/export", number(5))).await;
+    let id = replace(&server, old, json!({ "content": "Hello" })).await;
+    let statuses = async |query: &str| {
+        let path = format!("/batches/{id}/report.csv?left_out=true{query}");
+        let text = server.get(&path).await.text;
+        let lines = text.lines().filter(|line| line.starts_with(','));
+        Vec::from_iter(lines.map(|line| line.split(',').nth(3).unwrap().to_owned()))
+    };
+
+    assert_eq!(
+        statuses("").await,
+        ["never asked", "suppressed", "", "suppressed"]
+    );
+    assert_eq!(statuses("&status=suppressed").await, ["suppressed"; 2]);
+    assert_eq!(export.text.matches("no_consent").count(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_text_keeps_the_count_of_filtered_contacts() {
+    let server = with_club(3).await;
+    let old = to_club(&server, json!({ "only": ["name=P2"] })).await;
+
+    let id = replace(&server, old, json!({ "content": "Hello" })).await;
+
+    assert_eq!(shown(&server, id).await["not_in_filter"], 2);
+    assert_eq!(listed(&server, id, "").await["data"], json!([]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_member_gets_a_line_of_its_own() {
+    let server = with_club(2).await;
+    let id = to_club(&server, json!({ "audience_mode": "growing" })).await;
+    join_group(&server, &number(3), "P3", CLUB).await;
+
+    post(&server, id, "start", json!({})).await;
+
+    assert_eq!(fates(&server, id).await.len(), 3);
+    assert_eq!(lines(&server, id).await[&3].0, number(3));
 }
 
 #[tokio::test(start_paused = true)]

@@ -135,6 +135,11 @@ impl Check {
             };
             self.note_progress(rows.len());
             rows.retain(|row| row.row.is_ok());
+            // The lines of the copy are taken.
+            let copied = upload.progress().progress.rows_received;
+            for (line, row) in (copied + 1..).zip(&mut rows) {
+                row.source.line = Some(line);
+            }
             if !rows.is_empty() {
                 Box::pin(upload.append_rows(rows)).await?;
             }

@@ -108,6 +108,7 @@ impl AudienceRows<'_> {
             .chain(repeated)
             .chain(self.same_reminder.map(problem::reminder_repeated))
             .chain(nobody)
+            .chain((gaps.kept_refusals > 0).then(problem::refused_rows_stay_out))
             .chain(self.dropped_languages())
             .chain(self.cells.warnings())
             .collect()

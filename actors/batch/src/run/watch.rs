@@ -3,14 +3,14 @@
 //! The rules compare the present counts with earlier ones. The store has the present counts anyway,
 //! so a few earlier ones are enough for the next actor to go on after a restart or a takeover.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use zajil_actors_records::channel::Channels;
 use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
-use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, Sample};
 use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::lifecycle::Status;
@@ -34,12 +34,15 @@ pub const SAMPLES: TypedTable<BatchId, (), Samples> = TypedTable::new(
     Kept::Until("the batch has ended"),
     Personal::No,
 )
-.prefixed("samples");
+.prefixed("watch");
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Samples {
-    /// The total of the batch's pauses. It tells whether the batch was paused after these samples.
-    paused_for: Duration,
+    /// The total of the batch's pauses, which tells whether it was paused after these samples.
+    /// `None` if they are not judged.
+    paused_for: Option<Duration>,
+    /// What the instances showed last. Only a new sign pauses the batch.
+    signs: BTreeSet<(InstanceId, Sign)>,
     whole: OutcomeWatch,
     /// For the default rule: the other numbers must not hide one whose rows all fail.
     parts: BTreeMap<InstanceId, OutcomeWatch>,
@@ -48,30 +51,34 @@ pub struct Samples {
 #[derive(Debug, Default)]
 pub(crate) struct BatchWatch {
     samples: Samples,
-    /// What was stored last, and when.
-    stored: Option<(Samples, Mono)>,
-    /// What each instance said last.
-    instances: FxHashMap<InstanceId, Seen>,
+    stored: Samples,
+    /// `None` if the samples are stored as soon as they are judged.
+    stored_at: Option<Mono>,
+    /// The count of opt-outs that each instance gave last.
+    opt_outs: FxHashMap<InstanceId, u64>,
     /// What is left of [`COUNTS_AFTER_PAUSE`].
     counts_to_skip: u8,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Seen {
-    opt_outs: u64,
-    is_restricted: bool,
-    is_rated_low: bool,
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Sign {
+    Restricted,
+    RatedLow,
 }
 
 impl BatchWatch {
     pub(crate) fn new(record: &BatchRecord, stored: Option<Samples>, now: Timestamp) -> Self {
-        let (mut watch, life) = (Self::default(), record.life());
-        let paused_for = life.paused_total(now);
-        match stored.filter(|stored| stored.paused_for == paused_for) {
-            Some(stored) => watch.samples = stored,
+        let (mut watch, paused_for) = (Self::default(), record.life().paused_total(now));
+        watch.stored = stored.unwrap_or_default();
+        watch.samples.signs.clone_from(&watch.stored.signs);
+        if watch.stored.paused_for == Some(paused_for) {
+            watch.samples = watch.stored.clone();
+        } else if paused_for.is_zero() {
             // Rows may fail between the start and the first count.
-            None if paused_for.is_zero() => watch.samples.whole.restart(Sample::default()),
-            None => watch.counts_to_skip = COUNTS_AFTER_PAUSE,
+            watch.samples.whole.restart(Sample::default());
+        } else {
+            watch.counts_to_skip = COUNTS_AFTER_PAUSE;
         }
         watch
     }
@@ -83,23 +90,22 @@ impl BatchWatch {
         now: Timestamp,
         mono: Mono,
     ) -> Option<RowWrite> {
-        if record.life().state != BatchState::Running || self.counts_to_skip > 0 {
-            self.stored = None;
-            return None;
-        }
-        let stored = self.stored.as_ref();
-        if stored.is_some_and(|(_, at)| mono.since(*at) < STORE_INTERVAL) {
+        let is_judged = record.life().state == BatchState::Running && self.counts_to_skip == 0;
+        self.stored_at
+            .take_if(|at| !is_judged || mono.since(*at) >= STORE_INTERVAL);
+        let is_due = is_judged && self.stored_at.is_none();
+        if !is_due && self.samples.signs == self.stored.signs {
             return None;
         }
         let parts = self.samples.parts.iter();
         let samples = Samples {
-            paused_for: record.life().paused_total(now),
+            paused_for: is_judged.then(|| record.life().paused_total(now)),
+            signs: self.samples.signs.clone(),
             whole: self.samples.whole.condensed(),
             parts: parts.map(|(id, part)| (*id, part.condensed())).collect(),
         };
-        let is_new = stored.is_none_or(|(stored, _)| *stored != samples);
-        let write = is_new.then(|| SAMPLES.row(record.id, ()).put(&samples));
-        self.stored = Some((samples, mono));
+        let write = (samples != self.stored).then(|| SAMPLES.row(record.id, ()).put(&samples));
+        (self.stored, self.stored_at) = (samples, is_judged.then_some(mono));
         write
     }
 
@@ -118,7 +124,7 @@ impl BatchWatch {
         let whole = sample(&totals.all, totals.held_back, totals.failures.clone());
         let is_running = record.life().state == BatchState::Running;
         let restriction = self
-            .note(record, outlooks, totals)
+            .note(outlooks, totals)
             .filter(|_| is_running && record.rules.auto_pause.on_restriction);
         if !is_running || self.counts_to_skip > 0 {
             self.counts_to_skip = self.counts_to_skip.saturating_sub(1);
@@ -157,30 +163,23 @@ impl BatchWatch {
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.
-    fn note(
-        &mut self,
-        record: &BatchRecord,
-        outlooks: &Outlooks,
-        totals: &Totals,
-    ) -> Option<PauseCause> {
-        // After such a pause, a restriction that a new actor finds is the one that has caused it.
-        let mut causes = record.pauses().filter_map(|pause| pause.cause);
-        let is_known = causes.any(|cause| cause.shown_rule() == PauseRule::Restriction);
+    fn note(&mut self, outlooks: &Outlooks, totals: &Totals) -> Option<PauseCause> {
         let mut cause = None;
         for (instance, outlook) in outlooks.0.iter().filter(|(_, outlook)| outlook.has_actor) {
             let restriction =
                 with_held_languages(outlook, instance.id, totals).find_map(|one| one.restriction);
-            let now = Seen {
-                opt_outs: outlook.opt_outs,
-                is_restricted: restriction.is_some(),
-                is_rated_low: outlook.is_rated_low,
-            };
-            let before = self.instances.insert(instance.id, now);
-            let added = before.map(|before| now.opt_outs.saturating_sub(before.opt_outs));
-            self.samples.whole.add_opt_outs(added.unwrap_or(0));
-            let is_new = |has: fn(Seen) -> bool| has(now) && !before.map_or(is_known, has);
-            if is_new(|signs| signs.is_restricted) || is_new(|signs| signs.is_rated_low) {
-                cause = Some(PauseCause::restriction(restriction));
+            let before = self.opt_outs.insert(instance.id, outlook.opt_outs);
+            let added = before.map_or(0, |before| outlook.opt_outs.saturating_sub(before));
+            self.samples.whole.add_opt_outs(added);
+            for (sign, is_shown) in [
+                (Sign::Restricted, restriction.is_some()),
+                (Sign::RatedLow, outlook.is_rated_low),
+            ] {
+                if !is_shown {
+                    self.samples.signs.remove(&(instance.id, sign));
+                } else if self.samples.signs.insert((instance.id, sign)) {
+                    cause = Some(PauseCause::restriction(restriction));
+                }
             }
         }
         cause
@@ -205,6 +204,6 @@ mod tests {
     #[test]
     fn stored_keys_stay_the_same() {
         let key = SAMPLES.row(id(1), ()).key;
-        assert_key(&key, Table::Checkpoints, &[b"samples", ONE], &[]);
+        assert_key(&key, Table::Checkpoints, &[b"watch", ONE], &[]);
     }
 }

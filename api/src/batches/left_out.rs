@@ -1,6 +1,7 @@
 //! Route that lists the rows which a batch has left out, and the same for one person.
 
 use zajil_actors::batch::LeftOutRow;
+use zajil_actors::engine::{ListFilter, ListRequest};
 use zajil_contract::batches::{self as contract, LeftOutRows, ListLeftOutRows, PersonInBatch};
 use zajil_contract::page::PageSize;
 use zajil_model::batch::LeftOut;
@@ -13,6 +14,7 @@ use super::sources::require_contacts;
 use crate::auth::Caller;
 use crate::call::Call;
 use crate::edge::error::Answer;
+use crate::lists::show_refused_row;
 
 /// Reads of 10,000 rows each in which one request searches for a rare reason: about a second.
 const MAX_READS: usize = 100;
@@ -69,6 +71,15 @@ pub(crate) async fn of_person(
         let own = page.iter().filter(|row| row.recipient.iter().any(is_own));
         left_out.extend(own.take(MAX_ROWS_OF_PERSON - left_out.len()).map(show_row));
     }
+    let mut refused = batches.refused_naming(&record, addresses).await?;
+    refused.truncate(MAX_ROWS_OF_PERSON);
+    let mut has_message = false;
+    for address in addresses {
+        let mut filter = ListFilter::of_person(record.account, record.instances(), address.clone());
+        filter.batch = Some(id);
+        let page = caller.queries().list(ListRequest::new(filter, None, 1));
+        has_message |= !page.await?.messages.is_empty();
+    }
     let takes_contacts = record.checked_audience().has_contacts();
     let mut reason = None;
     if takes_contacts {
@@ -78,6 +89,8 @@ pub(crate) async fn of_person(
     Ok(PersonInBatch {
         batch_id: id.get(),
         name: record.name,
+        has_message,
+        refused: refused.into_iter().map(show_refused_row).collect(),
         left_out,
         takes_contacts,
         reason: reason.map(Into::into),

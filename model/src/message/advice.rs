@@ -51,7 +51,7 @@ impl Advice {
             | Reason::LeftGroup
             | Reason::NotInFilter
             | Reason::Excluded
-            | Reason::OutcomeChanged => (Never, problem::keep_fixed_list()),
+            | Reason::OutcomeChanged => (Never, problem::accept_changed_audience()),
             Reason::InvalidValues => (Never, problem::correct_contact()),
             Reason::NewerMarketing => (OnRequest, problem::leave_older_offer()),
             Reason::NoConsent => (Never, problem::respect_no()),

@@ -85,6 +85,26 @@ impl Batches {
         Ok(found.into_iter().map(|(id, _, row)| (id, row)).collect())
     }
 
+    /// Returns the refused rows of one batch that name a person.
+    #[boxed]
+    pub async fn refused_naming(
+        &self,
+        batch: &BatchRecord,
+        person: &[Address],
+    ) -> Result<Vec<RefusedRow>, StoreError> {
+        let keys: Vec<_> = person.iter().map(Address::opt_out_key).collect();
+        let (mut found, mut after) = (Vec::new(), None);
+        while let rows = self.refused_in(batch, after, SCAN_ROWS).await?
+            && let Some(last) = rows.last()
+        {
+            after = Some(last.row);
+            let is_own =
+                |row: &RefusedRow| names(batch, row, |to| keys.contains(&to.opt_out_key()));
+            found.extend(rows.into_iter().filter(is_own));
+        }
+        Ok(found)
+    }
+
     /// Searches only batches that were created after a time, and returns that of each row, too.
     #[boxed]
     pub async fn refused_since(
@@ -104,23 +124,16 @@ impl Batches {
         let mut found = Vec::new();
         while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
             for batch in batches {
-                let (batch, mut after) = (batch.value()?, None);
-                while batch.life().created_at > since
-                    && let rows = self.refused_in(&batch, after, SCAN_ROWS).await?
-                    && let Some(last) = rows.last()
-                {
-                    after = Some(last.row);
-                    let own = rows.into_iter().filter(|row| {
-                        names(&batch, row, |address| keys.contains(&address.opt_out_key()))
-                    });
-                    found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
+                let batch = batch.value()?;
+                if batch.life().created_at <= since {
+                    continue;
                 }
+                let own = self.refused_naming(&batch, person).await?.into_iter();
+                found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
                 let mut pages = self.receipt_pages(&batch).await?;
                 // The rows of an earlier draft are found under that draft.
                 pages.drafts.truncate(1);
-                while batch.life().created_at > since
-                    && let Some(page) = pages.next().await?
-                {
+                while let Some(page) = pages.next().await? {
                     let noes = page.receipts.iter().flat_map(|own| &own.declined);
                     let noes =
                         noes.map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));

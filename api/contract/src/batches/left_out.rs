@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::batch::LeftOut;
 
+use crate::lists::RefusedRowBody;
 use crate::validate::values::choice;
 use crate::words::{FailureReason, LeftOutReason};
 
@@ -38,6 +39,11 @@ pub struct PersonInBatch {
     pub batch_id: u64,
     /// Name of the campaign.
     pub name: String,
+    /// Whether the campaign has a message for the person, in any status. A contact that has begun to
+    /// match after the recipients were copied has none.
+    pub has_message: bool,
+    /// The first 50 of the person's rows that the campaign has refused.
+    pub refused: Vec<RefusedRowBody>,
     /// The first 50 of the person's rows that the campaign has left out.
     pub left_out: Vec<LeftOutRow>,
     /// Whether the campaign takes contacts. If not, the next two fields are empty.

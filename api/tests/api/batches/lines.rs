@@ -276,8 +276,22 @@ async fn person_shows_the_condition_that_their_contact_fails_now() {
     assert_eq!(person_in(&server, id, 2).await["left_out"], json!([]));
     let stored = person_in(&server, id, 3).await["left_out"].take();
     assert_eq!(stored[0]["reason"], "excluded");
+    set(2, "Abha", "70").await;
+    assert_eq!(verdict(2).await, "null []");
+    assert_eq!(person_in(&server, id, 1).await["has_message"], true);
+    assert_eq!(person_in(&server, id, 2).await["has_message"], false);
     set(2, "Doha", "70").await;
     assert_eq!(verdict(2).await, "not_in_filter [City=Abha,City=Baha]");
+}
+
+#[tokio::test(start_paused = true)]
+async fn person_shows_the_line_of_their_refused_row() {
+    let server = TestServer::new().await;
+    let rows = [(1, "yes", "Abha"), (2, "perhaps", "Abha")];
+    let id = filled(&server, batch("Hi"), &csv(&rows)).await;
+
+    assert_eq!(person_in(&server, id, 1).await["refused"], json!([]));
+    assert_eq!(person_in(&server, id, 2).await["refused"][0]["line"], 3);
 }
 
 /// The list is uploaded in two parts, so that a no can come after its person has a message.

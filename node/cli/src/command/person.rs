@@ -18,6 +18,7 @@ use zajil_contract::words::FailureReason;
 use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
+use super::list_file::explain;
 use super::{SharedArgs, at_least_one, connect_with_key, examples, lookup};
 use crate::client::{Client, NodeClient};
 use crate::input;
@@ -242,7 +243,14 @@ fn describe(person: PersonDetail) -> String {
 }
 
 fn describe_campaign(batch: &PersonInBatch) -> String {
-    let mut text = format!("campaign   {}\n", shown(&batch.name));
+    let (name, count) = (
+        shown(&batch.name),
+        if batch.has_message { "a" } else { "no" },
+    );
+    let mut text = format!("campaign   {name} has {count} message for this person\n");
+    for row in &batch.refused {
+        text += &format!("refused    line {}: {}\n", shown(&row.line), explain(row));
+    }
     for row in &batch.left_out {
         text += &format!(
             "left out   line {}: {}\n",
@@ -252,12 +260,14 @@ fn describe_campaign(batch: &PersonInBatch) -> String {
     }
     let verdict = match &batch.reason {
         _ if !batch.takes_contacts => return text,
-        None => "belongs to the campaign now".to_owned(),
+        None if batch.has_message => "matches the audience now".to_owned(),
+        None => "matches the audience now, but got no message when the recipients were copied"
+            .to_owned(),
         Some(FailureReason::ContactDeleted) => "does not exist".to_owned(),
         Some(FailureReason::LeftGroup) => "is in none of the campaign's groups".to_owned(),
         Some(FailureReason::Excluded) => "is excluded".to_owned(),
         Some(FailureReason::NoConsent) => "has not agreed to these messages".to_owned(),
-        Some(FailureReason::NotInFilter) => format!("fails {}", shown(&batch.unmet_conditions)),
+        Some(FailureReason::NotInFilter) => format!("fails {} now", shown(&batch.unmet_conditions)),
         Some(FailureReason::InvalidValues) => "has a value that the message cannot use".to_owned(),
         Some(other) => shown(other),
     };
@@ -320,13 +330,15 @@ mod tests {
     #[test]
     fn campaign_names_the_line_and_the_failed_condition() {
         let batch = sample(json!({
-            "batch_id": 7, "name": "Dues", "left_out": [{ "line": 4, "reason": "duplicate" }],
+            "batch_id": 7, "name": "Dues", "has_message": false, "refused": [],
+            "left_out": [{ "line": 4, "reason": "duplicate" }],
             "takes_contacts": true, "reason": "not_in_filter", "unmet_conditions": ["Due>0"],
         }));
 
         assert_eq!(
             describe_campaign(&batch),
-            "campaign   Dues\nleft out   line 4: duplicate\ncontact    fails Due>0\n"
+            "campaign   Dues has no message for this person\nleft out   line 4: duplicate\n\
+             contact    fails Due>0 now\n"
         );
     }
 

@@ -281,6 +281,7 @@ fn failure(rows: &FailedRows, instance: Option<&str>) -> String {
     } else {
         "failed"
     };
+    let message = message.trim_start_matches("Skipped: ");
     format!("{count} {ending} as {reason}: {message}{code}\n{details}")
 }
 

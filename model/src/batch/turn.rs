@@ -36,6 +36,8 @@ pub enum Suspicion {
     LeftGroups,
     Deleted,
     InvalidValues,
+    /// The contact fails the filter, but has a cell that the filter or the message cannot use.
+    BrokenCell,
     /// Whether the contact meets the filter depends on how a date or a number is read.
     UnclearCell,
     /// Retention has deleted the message whose outcome has brought the person into the audience.
@@ -206,16 +208,19 @@ impl RowRules {
             // Whoever has read or answered a message still has, when retention has deleted it.
             EarlierOutcome::Missing => kind != SourceKind::Group && !can_end,
         };
-        let mut best = None;
+        let (mut best, mut is_broken) = (None, matches!(row.text, CurrentText::Invalid));
         for (sources, filters) in &mut self.parts {
             let by_outcome = has_outcome && !sources.batches.is_empty();
             let fit = match row.contact {
                 // The cells of an earlier list never change.
                 _ if by_outcome && !obeys_contact => Some(Fit::Yes),
                 Some(contact) if by_outcome || sources.includes(contact) => {
-                    let fits = filters
-                        .iter_mut()
-                        .map(|filter| filter.judge(contact.cells()));
+                    let fits = filters.iter_mut().map(|filter| {
+                        let before = uncompared_cells(filter);
+                        let fit = filter.judge(contact.cells());
+                        is_broken |= uncompared_cells(filter) > before;
+                        fit
+                    });
                     Some(fits.min().unwrap_or(Fit::Yes))
                 }
                 _ => None,
@@ -224,6 +229,9 @@ impl RowRules {
         }
         Some(match (best, kind) {
             (Some(Fit::Yes), _) => return None,
+            (Some(Fit::No), _) if obeys_contact && is_broken => {
+                RowVerdict::Suspect(Suspicion::BrokenCell)
+            }
             (Some(Fit::No), _) if obeys_contact => RowVerdict::Skip(Reason::NotInFilter),
             (Some(Fit::Unclear), _) => RowVerdict::Suspect(Suspicion::UnclearCell),
             _ if !self.audience.can_lose(kind) => return None,
@@ -256,7 +264,7 @@ impl RowVerdict {
             Self::Suspect(Suspicion::LeftGroups) => Reason::LeftGroup,
             Self::Suspect(Suspicion::Deleted) => Reason::ContactDeleted,
             Self::Suspect(Suspicion::InvalidValues) => Reason::InvalidValues,
-            Self::Suspect(Suspicion::UnclearCell) => Reason::NotInFilter,
+            Self::Suspect(Suspicion::BrokenCell | Suspicion::UnclearCell) => Reason::NotInFilter,
             Self::Suspect(Suspicion::LostOutcome) => Reason::OutcomeChanged,
         })
     }
@@ -275,7 +283,9 @@ impl Tally {
             RowVerdict::Suspect(Suspicion::LeftGroups | Suspicion::Deleted) => {
                 self.left_groups += 1;
             }
-            RowVerdict::Suspect(Suspicion::InvalidValues) => self.invalid += 1,
+            RowVerdict::Suspect(Suspicion::InvalidValues | Suspicion::BrokenCell) => {
+                self.invalid += 1
+            }
             RowVerdict::Suspect(Suspicion::UnclearCell) => self.unclear += 1,
             RowVerdict::Suspect(Suspicion::LostOutcome) => self.lost_outcomes += 1,
         }
@@ -290,4 +300,8 @@ impl Tally {
         let is_broken = self.invalid >= MIN_BROKEN_ROWS && self.invalid > self.to_send;
         self.suspects() * 2 > self.rows || is_broken
     }
+}
+
+fn uncompared_cells(filter: &Filter) -> u64 {
+    filter.uncompared().map(|column| column.cells).sum()
 }

@@ -71,9 +71,9 @@ fn queue_asks_again_after_three_seconds_or_a_clock_set_back() {
 fn queue_waits_while_people_are_still_coming_back() {
     for (second, left, waits) in [
         (6, 0, false),
-        (22, 30, true),
-        (23, 30, false),
-        (23, 29, true),
+        (122, 30, true),
+        (123, 30, false),
+        (123, 29, true),
     ] {
         let brake = after(&[(0, Some(100)), (3, Some(30)), (second, Some(left))]);
 

@@ -156,7 +156,7 @@ impl Check {
         let findings = Box::pin(self.read_findings()).await?;
         let rows = findings.tally;
         let are_groups_empty = rows.left_groups > 0 && self.are_groups_empty().await?;
-        let pause = life.pause_by_check(rows, are_groups_empty);
+        let pause = self.record.pause_by_check(rows, are_groups_empty, began_at);
         let new_members = findings.new_members.len() as u64;
         let people = rows.to_send + rows.suspects() + new_members;
         let refusal = TooManyPeople::of(people - rows.left_groups, limit);

@@ -71,7 +71,7 @@ impl InstanceState {
                 .flatten(),
             contact: self.place(Count::Contact, message, is_prepared),
             skip: judged.and_then(|row| row.verdict.reason_to_skip()),
-            closed_until: judged.and_then(|row| self.closed_until(message, row)),
+            closed_until: self.closed_until(message),
             marketing_cap: self.place(Count::MarketingCap, message, is_prepared),
             ..MessageFacts::default()
         }

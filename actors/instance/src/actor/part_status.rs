@@ -1,11 +1,11 @@
 //! State of a batch part (the rows of a batch that one instance sends), as that instance knows it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
-use zajil_model::batch::hours::Span;
 use zajil_model::batch::turn::brake::Brake;
 use zajil_model::message::{MessageRef, Queue};
+use zajil_model::people::zone::Zone;
 use zajil_model::time::Timestamp;
 
 #[derive(Debug, Default)]
@@ -20,8 +20,17 @@ pub(super) struct PartStatus {
     /// Whether all rows have expired. They are then read, only to be settled.
     is_over: bool,
     pub(super) brakes: BTreeMap<Queue, Brake>,
+    pub(super) moved: BTreeMap<Queue, MovedRows>,
     /// The last row that a verdict has let through.
     pub(super) last_sent: Option<MessageRef>,
+}
+
+/// The rows of a queue that wait because their contacts have moved to a closed time zone.
+#[derive(Debug, Default)]
+pub(super) struct MovedRows {
+    pub(super) zones: BTreeSet<Zone>,
+    /// Whether the queue has had no other rows left. It then also opens with each of those zones.
+    pub(super) are_last: bool,
 }
 
 /// Whether the messages of a queue are read and sent.
@@ -94,19 +103,25 @@ impl PartStatus {
             }
             PartPhase::Running if asks_again_at.is_some() => (Gate::Braked, asks_again_at),
             PartPhase::Running => {
-                let span = state.hours_in(queue.zone()).map(|hours| hours.span(now));
-                let gate = span
-                    .and_then(Span::opens_at)
-                    .map_or(Gate::Open, Gate::Closed);
+                let zones = self.moved_zones(queue).map(Some).chain([queue.zone()]);
+                let spans =
+                    Vec::from_iter(zones.filter_map(|zone| Some(state.hours_in(zone)?.span(now))));
+                let changes_at = spans.iter().map(|span| span.until).min();
+                let opens_at = changes_at.filter(|_| spans.iter().all(|span| !span.is_open));
                 (
-                    gate,
-                    span.map(|span| span.until)
-                        .into_iter()
-                        .chain(self.ends_at())
-                        .min(),
+                    opens_at.map_or(Gate::Open, Gate::Closed),
+                    changes_at.into_iter().chain(self.ends_at()).min(),
                 )
             }
         }
+    }
+
+    /// Returns the further zones with which a queue opens.
+    pub(super) fn moved_zones(&self, queue: Queue) -> impl Iterator<Item = Zone> {
+        let moved = self.moved.get(&queue).filter(|moved| moved.are_last);
+        moved
+            .into_iter()
+            .flat_map(|moved| moved.zones.iter().copied())
     }
 
     fn ends_at(&self) -> Option<Timestamp> {

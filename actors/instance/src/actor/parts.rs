@@ -9,7 +9,7 @@ use tokio::sync::oneshot::Sender;
 use zajil_actors_records::batch_parts::PartState;
 use zajil_model::batch::turn::Tally;
 use zajil_model::batch::turn::brake::Brake;
-use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
@@ -88,6 +88,23 @@ impl InstanceState {
             self.queue_checks = QueueChecks::new();
         }
         self.part_rates.release_due(&mut self.window, now);
+    }
+
+    /// Notes a row that waits for the zone to which its contact has moved. The hours of that zone
+    /// may never overlap with those of its queue.
+    pub(super) fn on_moved_row(&mut self, queue: Queue, id: MessageId) {
+        let zone = self.judged(id).and_then(|row| row.moved_to);
+        let Some((batch, zone)) = queue.batch().zip(zone) else {
+            return;
+        };
+        let is_last =
+            self.inbox.is_read_to_end(queue) && self.window.ready_of(queue).next().is_none();
+        let moved = self.inbox.part(batch).moved.entry(queue).or_default();
+        let is_new = moved.zones.insert(zone) || (is_last && !moved.are_last);
+        moved.are_last |= is_last;
+        if is_new {
+            self.update_part(batch, None, None);
+        }
     }
 
     /// Decides by the verdicts on the next rows of a queue whether it waits. Returns whether it does.

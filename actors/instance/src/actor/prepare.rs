@@ -234,6 +234,9 @@ impl InstanceState {
 
     /// Puts a message back until it is worth asking for its verdict again.
     fn keep_waiting(&mut self, mut ready: WindowEntry<QueuedMessage>, wait: Wait, now: Timestamp) {
+        if wait.cause == Cause::SendingHours {
+            self.on_moved_row(ready.queue, ready.id);
+        }
         let delayed = match (wait.cause, wait.until) {
             (Cause::Hold, Some(until)) => {
                 let delayed = Delayed::new(ready.queue, until, now);

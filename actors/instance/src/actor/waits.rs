@@ -119,6 +119,10 @@ impl InstanceState {
             brake: content
                 .batch
                 .and_then(|batch| self.inbox.brake_cause(batch, now)),
+            closed_until: content.batch.and_then(|batch| {
+                self.inbox
+                    .moved_rows_leave_at(batch, |queue| self.window.len_of(queue) > 0, now)
+            }),
             marketing_cap: place(Count::MarketingCap, is_marketing),
             ..MessageFacts::default()
         };

@@ -327,6 +327,31 @@ async fn row_waits_for_the_new_time_zone_of_its_contact() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn row_leaves_in_a_new_zone_that_never_overlaps() {
+    let server = TestServer::new().await;
+    let live = async |zone: &str| {
+        let list = format!("phone,time_zone\n+966501110101,UTC\n+966501110102,{zone}\n");
+        import(&server, &format!("?group_id={CLUB}"), &list).await
+    };
+    live("UTC").await;
+    let hours = json!({ "fallback_time_zone": "UTC", "windows": [{ "days": ["fri"], "from": "08:00", "to": "08:30" }] });
+    let fields = json!({ "content": "Hi", "sending_hours": hours, "start_at": SOON });
+    let id = create(&server, to_club(&fields)).await;
+
+    live("Atlantic/Azores").await;
+
+    assert_eq!(fates(&server, id).await, ["01 sent", "02 pending"]);
+    assert_eq!(
+        shown(&server, id).await["waiting"][0]["reason"],
+        "sending_hours"
+    );
+    tokio::time::advance(Duration::from_mins(50)).await;
+    sleep(Duration::from_mins(2)).await;
+    assert_eq!(shown(&server, id).await["by_status"]["pending"], 1);
+    assert_eq!(fates(&server, id).await, ["01 sent", "02 sent"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn changed_row_takes_one_place_in_the_marketing_cap() {
     let (server, id) = with_reminder(json!({})).await;
     let caps = server.engine.marketing_caps();

@@ -1,8 +1,11 @@
 //! What a check of a batch reads, and when the batch needs one.
 
+use super::CheckPause;
 use crate::batch::audience::{Audience, AudienceMode, EarlierRows, FilteredAudience, RowOutcome};
+use crate::batch::turn::Tally;
 use crate::batch::{BatchRecord, BatchState};
 use crate::id::BatchId;
+use crate::time::Timestamp;
 
 impl BatchRecord {
     /// Whether the batch follows an audience or exclusions. Other batches are never checked.
@@ -68,6 +71,24 @@ impl BatchRecord {
         self.rules.audience_mode == AudienceMode::Growing
             && self.audience.has_contacts()
             && self.retry_of.is_none()
+    }
+
+    /// Returns why a check pauses the batch. Nobody watches a scheduled start, which may fall into a
+    /// nightly import. So its rows first wait for missing people and values, as they would later.
+    pub fn pause_by_check(
+        &self,
+        rows: Tally,
+        are_groups_empty: bool,
+        now: Timestamp,
+    ) -> Option<CheckPause> {
+        let is_scheduled_start =
+            self.life.awaits_first_check && self.start_at.is_some_and(|at| at <= now);
+        let waits = is_scheduled_start && self.life.spares_suspects(rows);
+        let can_pass =
+            |pause| matches!(pause, CheckPause::LeftGroups | CheckPause::InvalidValues(_));
+        self.life
+            .pause_by_check(rows, are_groups_empty)
+            .filter(|pause| !(waits && can_pass(*pause)))
     }
 
     /// Whether no row may leave until a check has ended.

@@ -20,8 +20,8 @@ pub const BRAKE_PATIENCE: Duration = Duration::from_mins(15);
 const ASK_AGAIN: Duration = Duration::from_secs(3);
 
 /// A repair counts as finished when no row has come back for this long. Otherwise the queue would
-/// go on when half of a group is back, and skip the other half.
-const REPAIR_PAUSE: Duration = Duration::from_secs(20);
+/// go on when half of a group is back, and skip the other half, which may be in a second file.
+const REPAIR_PAUSE: Duration = Duration::from_mins(2);
 
 /// A queue that has not asked for this long waits for something else.
 const SHOWN_FOR: Duration = Duration::from_mins(1);

@@ -93,7 +93,7 @@ pub struct MessageFacts<'a> {
     pub contact: Place,
     /// Why that verdict skips the row.
     pub skip: Option<Reason>,
-    /// The contact has another time zone than the row's queue, and that opens at this time.
+    /// The row's queue is open, but its own time zone opens only at this time.
     pub closed_until: Option<Timestamp>,
     pub brake: Option<BrakeCause>,
     pub marketing_cap: Place,

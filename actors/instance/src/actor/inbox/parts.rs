@@ -52,6 +52,41 @@ impl Inbox {
         brakes.find_map(|brake| brake.cause(now))
     }
 
+    /// Whether a queue may be open although its own zone is closed.
+    pub(crate) fn opens_for_moved_rows(&self, queue: Queue) -> bool {
+        let part = queue.batch().and_then(|batch| self.parts.get(&batch));
+        part.is_some_and(|part| part.moved_zones(queue).next().is_some())
+    }
+
+    pub(crate) fn is_read_to_end(&self, queue: Queue) -> bool {
+        self.queues
+            .get(&queue)
+            .is_some_and(|entry| entry.reader.is_at_end())
+    }
+
+    /// Returns when the first moved row of a batch can leave, unless it has other open rows.
+    pub(crate) fn moved_rows_leave_at(
+        &self,
+        batch: BatchId,
+        has_rows: impl Fn(Queue) -> bool,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
+        let part = self
+            .parts
+            .get(&batch)
+            .filter(|part| !part.moved.is_empty())?;
+        let mut times = Vec::new();
+        for (queue, entry) in &self.queues {
+            if queue.batch() == Some(batch) && entry.gate == Gate::Open && has_rows(*queue) {
+                let hours = part
+                    .moved_zones(*queue)
+                    .filter_map(|zone| part.state()?.hours_in(Some(zone)));
+                times.push(hours.map(|hours| hours.span(now).opens_at()).min()??);
+            }
+        }
+        times.into_iter().min()
+    }
+
     pub(crate) fn last_sent(&self, queue: Queue) -> Option<&MessageRef> {
         self.parts.get(&queue.batch()?)?.last_sent.as_ref()
     }

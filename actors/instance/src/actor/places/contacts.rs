@@ -55,26 +55,22 @@ impl InstanceState {
         (self.me.now() < place.use_by).then_some(&place.judged)
     }
 
-    /// Returns when the zone opens to which the contact of a row has moved.
-    pub(in crate::actor) fn closed_until(
-        &self,
-        row: &MessageRef,
-        judged: &JudgedRow,
-    ) -> Option<Timestamp> {
-        let zone = Some(judged.moved_to?);
-        let hours = self
-            .inbox
-            .part_state(row.chunk().queue.batch()?)?
-            .hours_in(zone)?;
+    /// Returns when the zone of a row opens, where the gate of its queue does not tell.
+    pub(in crate::actor) fn closed_until(&self, row: &MessageRef) -> Option<Timestamp> {
+        let (queue, judged) = (row.chunk().queue, self.judged(row.id()));
+        let zone = match judged.and_then(|judged| judged.moved_to) {
+            None if !self.inbox.opens_for_moved_rows(queue) => return None,
+            moved_to => moved_to.or(queue.zone()),
+        };
+        let hours = self.inbox.part_state(queue.batch()?)?.hours_in(zone)?;
         hours.span(self.me.now()).opens_at()
     }
 
     pub(super) fn has_passed(&self, message: &MessageRef) -> bool {
-        let is_stopped = |row: &JudgedRow| {
-            row.verdict.reason_to_skip().is_some() || self.closed_until(message, row).is_some()
-        };
+        let is_skipped = |row: &JudgedRow| row.verdict.reason_to_skip().is_some();
         self.place(Count::Contact, message, false) == Place::Granted
-            && !self.judged(message.id()).is_some_and(is_stopped)
+            && !self.judged(message.id()).is_some_and(is_skipped)
+            && self.closed_until(message).is_none()
     }
 
     /// Gives a row the text of its verdict, unless an earlier attempt may have arrived. Call this

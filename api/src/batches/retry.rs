@@ -97,10 +97,9 @@ pub(super) async fn after_cancel(api: &ApiState, record: &BatchRecord) -> Vec<Pr
     let stopped = all.stopped().filter(|retry| retry.id != record.id);
     let stopped = stopped.map(|retry| problem::auto_retry_stopped(retry.id));
     let is_finished = record.life().state == BatchState::Finished;
-    let open = all
-        .attempts
-        .iter()
-        .filter(|retry| is_finished && !retry.life().state.is_ended());
+    let open = all.attempts.iter().filter(|retry| {
+        is_finished && !retry.life().state.is_ended() && !retry.is_automatic_retry()
+    });
     stopped
         .chain(open.map(|retry| problem::retry_not_cancelled(retry.id)))
         .collect()

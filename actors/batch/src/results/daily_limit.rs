@@ -7,12 +7,14 @@ use rustc_hash::FxHashSet;
 use zajil_actors_limits::daily_limit::Business;
 use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_model::batch::{BatchRecord, BatchState};
-use zajil_model::instance::Instance;
+use zajil_model::id::InstanceId;
 use zajil_model::instance::pace::DailyCap;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
-use zajil_tasks::boxed;
+use zajil_storage::{Totals, TotalsFilter};
+use zajil_tasks::{boxed, try_join_all};
 
+use super::forecast::neighbours::Listed;
 use super::outlook::{Outlooks, read_senders};
 use crate::Batches;
 use crate::rows::counts::unsettled;
@@ -39,23 +41,22 @@ impl Batches {
         let mut senders = read_senders(record, ports).await?;
         // The number with the smallest reserve decides how much a batch can take of its business.
         senders.sort_by_key(|sender| sender.pace.singles_percent);
-        for instance in senders {
-            let business = Business::of(&ports.directory, &instance);
+        let businesses = senders
+            .iter()
+            .map(|sender| Business::of(&ports.directory, sender));
+        let businesses = Vec::from_iter(businesses);
+        let mut neighbours = self.count_neighbours(record, &businesses).await?;
+        neighbours.retain(|((other, _), _)| other.text.channel_template.is_some());
+        for (instance, &business) in senders.iter().zip(&businesses) {
             if seen.insert(business)
-                && let Some(usage) = ports.instances.daily_limit(&instance).await
+                && let Some(usage) = ports.instances.daily_limit(instance).await
             {
                 let rows = match rows {
                     Some(rows) => rows,
                     None => unsettled(&self.counts(record).await?),
                 };
                 let now = ports.clock.now();
-                let shares_limit = |other: &BatchRecord, sender: &Instance| {
-                    other.text.channel_template.is_some()
-                        && Business::of(&ports.directory, sender) == business
-                };
-                let others = self
-                    .other_batches(record, &[business], &shares_limit, now)
-                    .await?;
+                let others = unsent_rows(&neighbours, &|_, other| other == business, now);
                 let taken = usage.taken_at(record.sends_from(now), &others);
                 let limit = usage.limit_beside(instance.pace.singles_percent);
                 let left = u64::from(limit).saturating_sub(taken);
@@ -95,13 +96,13 @@ impl Batches {
         };
         let now = ports.clock.now();
         let (rows, start) = (rows.div_ceil(shares), record.sends_from(now));
+        let neighbours = self.count_neighbours(record, &[]).await?;
         for (sender, outlook) in &Outlooks::ask_of(ports, record, senders).await.0 {
             let (name, pace) = (&sender.name, &sender.pace);
             let Some(cap) = pace.daily_cap_of_campaigns() else {
                 continue;
             };
-            let shares_cap = |_: &BatchRecord, other: &Instance| other.id == sender.id;
-            let mut others = self.other_batches(record, &[], &shares_cap, now).await?;
+            let mut others = unsent_rows(&neighbours, &|other, _| other == sender.id, now);
             let day_end = |at| DailyCap::new(pace, None, at).map(|day| day.usage().ends);
             others.retain(|(from, _)| day_end(*from) == day_end(start));
             let ahead: u64 = others.iter().map(|(_, rows)| rows).sum();
@@ -116,25 +117,33 @@ impl Batches {
         Ok(None)
     }
 
-    /// Returns the start of each neighbour, and its unsent rows on the numbers that compete.
-    async fn other_batches(
+    async fn count_neighbours(
         &self,
         record: &BatchRecord,
         businesses: &[Business],
-        competes: &(dyn Fn(&BatchRecord, &Instance) -> bool + Sync),
-        now: Timestamp,
-    ) -> Result<Vec<(Timestamp, u64)>, BatchError> {
-        let others = self.neighbours(record, businesses, Lifetime::of(Duration::ZERO));
-        let others = others.await?.into_iter().map(|(other, figures)| {
-            let (outlooks, totals) = &*figures;
-            let parts = totals.by_instance.iter().filter(|(id, _)| {
-                outlooks
-                    .of(*id)
-                    .is_some_and(|(sender, _)| competes(&other, sender))
-            });
-            let rows = parts.map(|(_, counts)| unsettled(counts)).sum();
-            (other.sends_from(now), rows)
+    ) -> Result<Vec<(Listed, Totals)>, BatchError> {
+        let found = self.find_neighbours(record, businesses, Lifetime::of(Duration::ZERO));
+        let counts = found.await?.into_iter().map(|listed| async move {
+            let filter = TotalsFilter::of_batch(&listed.0);
+            Ok((listed, self.0.ports.queries.totals(filter).await?))
         });
-        Ok(others.collect())
+        try_join_all(Vec::from_iter(counts)).await
     }
+}
+
+/// Returns the start of each neighbour, and its unsent rows on the numbers that compete.
+fn unsent_rows(
+    neighbours: &[(Listed, Totals)],
+    competes: &dyn Fn(InstanceId, Business) -> bool,
+    now: Timestamp,
+) -> Vec<(Timestamp, u64)> {
+    let each = neighbours.iter().map(|((other, senders), totals)| {
+        let parts = totals.by_instance.iter().filter(|(id, _)| {
+            let mut senders = senders.iter();
+            senders.any(|(sender, business)| sender.id == *id && competes(*id, *business))
+        });
+        let rows = parts.map(|(_, counts)| unsettled(counts)).sum();
+        (other.sends_from(now), rows)
+    });
+    each.collect()
 }

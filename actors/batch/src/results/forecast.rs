@@ -6,7 +6,6 @@ use std::collections::hash_map::Entry;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_actors_limits::daily_limit::Business;
 use zajil_actors_records::batch_parts::PartOutlook;
-use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_model::batch::rate::PartRate;
 use zajil_model::batch::{BatchRecord, BatchState, Forecast, RemainingPart, forecast};
 use zajil_model::instance::Instance;
@@ -83,7 +82,7 @@ impl Prospects {
         if unsettled(&totals.all) > 0 {
             let known = self.shared.iter().filter(|(_, usage)| usage.is_some());
             let businesses = Vec::from_iter(known.map(|(business, _)| *business));
-            let read = batches.neighbours(record, &businesses, Lifetime::SETTINGS);
+            let read = batches.neighbours(record, &businesses);
             // Another batch that cannot be read must not fail the commands of this one.
             neighbours = read.await.unwrap_or_default();
         }

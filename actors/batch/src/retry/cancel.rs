@@ -8,10 +8,11 @@ use zajil_actors_runtime::Barrier;
 use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::batch::{BatchCommand, BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId};
-use zajil_storage::Table;
+use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use crate::Batches;
+use crate::definition::store::BATCHES;
 use crate::types::{BatchError, BatchUpdate};
 
 /// How often a cancel reads the attempts. An attempt may finish or create its retry meanwhile, and
@@ -31,7 +32,7 @@ pub const CANCELS: TypedTable<(), BatchId, AccountId> = TypedTable::plain(
 pub struct AutoRetries {
     /// The first batch and its retries, oldest first.
     pub attempts: Vec<BatchRecord>,
-    /// The retries that Zajil has made by itself.
+    /// The retries that Zajil has made by itself. For a retry by hand, only those of that retry.
     pub automatic: Vec<BatchRecord>,
 }
 
@@ -64,22 +65,22 @@ impl AutoRetries {
 impl Batches {
     #[boxed]
     pub async fn auto_retries(&self, record: &BatchRecord) -> Result<AutoRetries, BatchError> {
-        let (attempts, mut ids) = (self.with_retries(record).await?, Vec::new());
+        let (attempts, mut automatic) = (self.with_retries(record).await?, Vec::new());
         // Until a new retry copies its rows, only its own source lists it.
         for source in attempts
             .iter()
             .filter(|source| source.life().state.is_ended())
         {
             for retry in self.relatives(source).await?.attempts {
-                ids.extend(
-                    retry
-                        .selection
-                        .filter(|rows| rows.is_automatic)
-                        .map(|_| retry.batch),
-                );
+                if retry.selection.is_some_and(|rows| rows.is_automatic) {
+                    let row = BATCHES.row(record.account, retry.batch);
+                    automatic.extend(row.get_if_intact(self.store()).await?);
+                }
             }
         }
-        let automatic = self.records(record.account, ids).await?;
+        if record.retry_of.is_some() && automatic.iter().all(|retry| retry.id != record.id) {
+            automatic.retain(|retry| retry.retry_of.is_some_and(|of| of.batch == record.id));
+        }
         Ok(AutoRetries {
             attempts,
             automatic,
@@ -117,15 +118,31 @@ impl Batches {
     #[boxed]
     pub(crate) async fn finish_cancels(&self) {
         let cancels = CANCELS.scan(()).entries(self.store()).await;
+        let cancels = cancels
+            .inspect_err(|error| tracing::warn!(%error, "cannot search for interrupted cancels"));
         for (id, account) in cancels.unwrap_or_default() {
             if self.0.ports.owned_epoch(id.shard()).is_ok()
-                && let Ok(record) = self.record(account, id).await
-                && let Err(error) = self.cancel_with_auto_retry(&record).await
+                && let Err(error) = self.finish_cancel(account, id).await
                 && !matches!(error, BatchError::WrongState(_))
             {
-                tracing::warn!(batch = %id, %error, "cannot cancel the retries of a campaign; retrying");
+                tracing::warn!(batch = %id, %error, "cannot cancel the retries of a campaign");
             }
         }
+    }
+
+    async fn finish_cancel(&self, account: AccountId, id: BatchId) -> Result<(), BatchError> {
+        let cancel = async {
+            self.cancel_with_auto_retry(&self.record(account, id).await?)
+                .await
+        };
+        let result = cancel.await;
+        // Another attempt would end in the same way.
+        if let Err(BatchError::NotFound | BatchError::Store(StoreError::Corrupt { .. })) = result {
+            self.store()
+                .write(vec![CANCELS.row((), id).delete()])
+                .await?;
+        }
+        result.map(drop)
     }
 
     /// Returns the instances that have not confirmed, or `None` if neither this request nor an
@@ -182,7 +199,7 @@ impl Batches {
         cancel.await
     }
 
-    /// A retry that a user has made goes on sending.
+    /// An attempt that has not ended goes on sending.
     #[boxed]
     async fn end_own_retry(&self, attempt: &BatchRecord) -> Result<(), BatchError> {
         if attempt.life().state.is_ended() {

@@ -59,7 +59,10 @@ impl LoadedBatch {
         let record = record.ok_or(BatchError::NotFound)?;
         let progress = store::PROGRESS.row(id, ()).get(store).await?;
         let mut samples = None;
-        if record.life().state == BatchState::Running {
+        if matches!(
+            record.life().state,
+            BatchState::Running | BatchState::Paused
+        ) {
             samples = SAMPLES.row(id, ()).get_if_intact(store).await?;
         }
         Ok(Box::new(Self {

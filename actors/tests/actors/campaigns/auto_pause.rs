@@ -196,6 +196,28 @@ async fn restriction_pauses_a_batch_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn second_restriction_pauses_a_batch_despite_a_restart() {
+    let mut world = like_meta().await;
+    let mut new = world.offer_batch();
+    new.rules.auto_pause.on_restriction = true;
+    let id = world.start_batch(new, 2_000).await;
+
+    for _ in 0..2 {
+        seconds(5).await;
+        assert_eq!(world.pause_rule(id).await, None);
+        let (scope, frame) = (HoldScope::Template, world.whatsapp.frames().pop().unwrap());
+        let hold = Refusal::Hold { scope, seconds: 90 };
+        world.callback(vec![world.refused(&frame, hold, 15)]).await;
+        tokio::time::sleep(super::STEP * 3).await;
+        world.crash_and_restart().await;
+        seconds(100).await;
+
+        assert_eq!(world.pause_rule(id).await, Some(PauseRule::Restriction));
+        world.command(id, BatchCommand::Resume).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn one_number_that_fails_for_mixed_reasons_pauses_the_batch() {
     let world = like_meta().await;
     let senders = [world.instance.clone(), world.add_instance("other").await];

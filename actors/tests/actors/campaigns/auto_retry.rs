@@ -273,6 +273,38 @@ async fn cancel_of_the_first_batch_stops_its_running_retry() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cancel_of_a_retry_by_hand_spares_the_running_automatic_one() {
+    let (mut world, id) = planning_a_retry().await;
+    world.fail(1, Reason::Dropped, 35).await;
+    let automatic = world.running_retry(id, &[]).await;
+    let draft = world.retry(id, &[]).await.unwrap().record;
+    let mut settings = draft.settings();
+    settings.rules.retry_declined = true;
+    world
+        .engine
+        .batches()
+        .change(&draft, settings)
+        .await
+        .unwrap();
+
+    world.command(draft.id, BatchCommand::Cancel).await;
+
+    let state = world.batch(automatic).await.record.life().state;
+    assert_eq!(state, BatchState::Running);
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_cancel_of_a_lost_batch_is_given_up() {
+    let world = like_meta().await;
+    let row = CANCELS.row((), BatchId::new(7).unwrap());
+    row.set(&*world.store, &world.account).await.unwrap();
+
+    seconds(35).await;
+
+    assert_eq!(row.get(&*world.store).await.unwrap(), None);
+}
+
+#[tokio::test(start_paused = true)]
 async fn interrupted_cancel_is_finished_after_a_restart() {
     for writes in 1..4 {
         let (faults, store) = store_with_faults();

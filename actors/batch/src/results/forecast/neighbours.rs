@@ -48,15 +48,45 @@ impl NeighbourCache {
 }
 
 impl Batches {
-    /// If there are too many, prefers those on the same instances, and then those whose start is
-    /// nearest. `lifetime` says how old the result may be.
+    /// Returns the neighbours with their figures, which may be some seconds old.
     #[boxed]
     pub(crate) async fn neighbours(
         &self,
         record: &BatchRecord,
         businesses: &[Business],
-        lifetime: Lifetime,
     ) -> Result<Vec<Neighbour>, BatchError> {
+        let found = self.find_neighbours(record, businesses, Lifetime::SETTINGS);
+        let reads = found.await?.into_iter().map(|listed| async move {
+            let (other, life) = (Arc::clone(&listed.0), listed.0.life());
+            let rests = life.state == BatchState::Draft && life.sealed;
+            let lifetime = if rests {
+                Lifetime::of(MAX_AGE_SCHEDULED)
+            } else {
+                Lifetime::SETTINGS
+            };
+            let (key, read) = ((other.id, rests), || {
+                read_figures(self.0.ports.clone(), listed)
+            });
+            let figures = self
+                .0
+                .neighbours
+                .figures
+                .get_within(&key, lifetime, read)
+                .await?;
+            Ok((other, figures))
+        });
+        try_join_all(Vec::from_iter(reads)).await
+    }
+
+    /// If there are too many, prefers those on the same instances, and then those whose start is
+    /// nearest. `lifetime` says how old the result may be.
+    #[boxed]
+    pub(crate) async fn find_neighbours(
+        &self,
+        record: &BatchRecord,
+        businesses: &[Business],
+        lifetime: Lifetime,
+    ) -> Result<Vec<Listed>, BatchError> {
         let (cache, account, now) = (&self.0.neighbours, record.account, self.0.ports.clock.now());
         let read = || self.clone().read_listed(account);
         let listed = cache.lists.get_within(&account, lifetime, read).await?;
@@ -76,22 +106,7 @@ impl Batches {
             let start = other.sends_from(now).as_seconds();
             (!shares_instance(other), start.abs_diff(from.as_seconds()))
         });
-        found.truncate(MAX_NEIGHBOURS);
-        try_join_all(Vec::from_iter(found.into_iter().map(|listed| async move {
-            let (other, life) = (&listed.0, listed.0.life());
-            let rests = life.state == BatchState::Draft && life.sealed;
-            let lifetime = if rests {
-                Lifetime::of(MAX_AGE_SCHEDULED)
-            } else {
-                lifetime
-            };
-            let (key, read) = ((other.id, rests), || {
-                read_figures(self.0.ports.clone(), listed.clone())
-            });
-            let figures = cache.figures.get_within(&key, lifetime, read).await?;
-            Ok((Arc::clone(other), figures))
-        })))
-        .await
+        Ok(found.into_iter().take(MAX_NEIGHBOURS).cloned().collect())
     }
 
     async fn read_listed(self, account: AccountId) -> Result<Arc<[Listed]>, BatchError> {

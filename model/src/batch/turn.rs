@@ -36,7 +36,7 @@ pub enum Suspicion {
     LeftGroups,
     Deleted,
     InvalidValues,
-    /// The contact fails the filter, but has a cell that the filter or the message cannot use.
+    /// The contact fails the filter only by cells that the filter or the message cannot use.
     BrokenCell,
     /// Whether the contact meets the filter depends on how a date or a number is read.
     UnclearCell,
@@ -208,20 +208,19 @@ impl RowRules {
             // Whoever has read or answered a message still has, when retention has deleted it.
             EarlierOutcome::Missing => kind != SourceKind::Group && !can_end,
         };
-        let (mut best, mut is_broken) = (None, matches!(row.text, CurrentText::Invalid));
+        let (mut best, mut is_broken) = (None, false);
         for (sources, filters) in &mut self.parts {
             let by_outcome = has_outcome && !sources.batches.is_empty();
             let fit = match row.contact {
                 // The cells of an earlier list never change.
                 _ if by_outcome && !obeys_contact => Some(Fit::Yes),
                 Some(contact) if by_outcome || sources.includes(contact) => {
-                    let fits = filters.iter_mut().map(|filter| {
-                        let before = uncompared_cells(filter);
-                        let fit = filter.judge(contact.cells());
-                        is_broken |= uncompared_cells(filter) > before;
-                        fit
-                    });
-                    Some(fits.min().unwrap_or(Fit::Yes))
+                    let fits = filters
+                        .iter_mut()
+                        .map(|filter| filter.judge(contact.cells()));
+                    let fit = fits.min().unwrap_or(Fit::Yes);
+                    is_broken |= fit == Fit::No && has_broken_cell(filters, contact, &row.text);
+                    Some(fit)
                 }
                 _ => None,
             };
@@ -302,6 +301,13 @@ impl Tally {
     }
 }
 
-fn uncompared_cells(filter: &Filter) -> u64 {
-    filter.uncompared().map(|column| column.cells).sum()
+/// An empty cell is an ordinary value, unless the message needs one.
+fn has_broken_cell(filters: &mut [Filter], contact: &Contact, text: &CurrentText) -> bool {
+    let (cells, lacks_value) = (
+        Vec::from_iter(contact.cells()),
+        matches!(text, CurrentText::Invalid),
+    );
+    filters
+        .iter_mut()
+        .all(|filter| filter.fits_where_comparable(&cells, lacks_value))
 }

@@ -134,6 +134,30 @@ fn values_count_only_for_somebody_who_gets_the_message() {
 }
 
 #[test]
+fn broken_cell_of_the_filter_is_no_payment() {
+    let (broken, skip) = (Suspect(Suspicion::BrokenCell), Skip(Reason::NotInFilter));
+    for (cells, text, expected) in [
+        (["", "2026-12-05", "yes"], CurrentText::Invalid, &broken),
+        (
+            ["see invoice", "2026-12-05", "yes"],
+            CurrentText::Same,
+            &broken,
+        ),
+        (["", "2026-12-05", "yes"], CurrentText::Same, &skip),
+        (["0", "", "yes"], CurrentText::Invalid, &skip),
+    ] {
+        let contact = contact(&[DEBTORS], cells);
+
+        let verdict = rules(&reminder()).judge(RowFacts {
+            text,
+            ..row_of(Some(&contact))
+        });
+
+        assert_eq!(verdict, *expected, "{cells:?}");
+    }
+}
+
+#[test]
 fn row_of_a_list_obeys_only_exclusions() {
     let judge = |contact: Option<&Contact>, linked: &[Option<Contact>], history| {
         rules(&reminder()).judge(RowFacts {

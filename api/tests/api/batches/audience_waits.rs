@@ -214,6 +214,21 @@ async fn batch_waits_for_a_repair_and_continues_by_itself() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn scheduled_start_waits_for_a_refill() {
+    let server = with_club(3).await;
+    let id = to_club(&server, json!({ "start_at": SOON })).await;
+    leave_club(&server, &[1, 2, 3]).await;
+    assert_eq!(fates(&server, id).await, ALL_PENDING);
+    assert_eq!(wait_cause(&server, id).await, "recipients_missing");
+
+    for person in 1..=3 {
+        change_group(&server, CLUB, "add", person).await;
+    }
+
+    assert_eq!(fates(&server, id).await, ["01 sent", "02 sent", "03 sent"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn former_members_are_skipped_after_a_quarter_of_an_hour() {
     let (server, id) = checked_batch().await;
     leave_club(&server, &[2, 3]).await;

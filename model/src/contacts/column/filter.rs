@@ -86,12 +86,23 @@ impl Filter {
         let (cells, mut fit) = (cells.into_iter(), Fit::Yes);
         // No column is passed over, so that the counts do not depend on the order of the conditions.
         for own in &mut self.columns {
-            let exact = cells.clone().find(|(name, _)| *name == own.name());
-            let written = &own.tests[0].condition;
-            let cell = exact.or_else(|| cells.clone().find(|(name, _)| written.is_about(name)));
-            fit = fit.min(own.judge(cell, self.order));
+            fit = fit.min(own.judge(cell_of(own, cells.clone()), self.order));
         }
         fit
+    }
+
+    /// Whether a row meets all conditions except those whose cell cannot be compared. With
+    /// `or_empty`, it also need not meet those whose cell is empty.
+    pub fn fits_where_comparable(&mut self, cells: &[(&str, &str)], or_empty: bool) -> bool {
+        self.columns.iter_mut().all(|own| {
+            let (cell, before) = (
+                cell_of(own, cells.iter().copied()),
+                own.findings.uncompared.cells,
+            );
+            own.judge(cell, self.order) == Fit::Yes
+                || own.findings.uncompared.cells > before
+                || (or_empty && cell.is_none_or(|(_, text)| text.trim().is_empty()))
+        })
     }
 
     /// Declares that these columns exist, even if no row has a cell in them.
@@ -206,4 +217,12 @@ impl Filter {
             && !self.decides(column, cell)
             && declines_offers(column, cell)
     }
+}
+
+fn cell_of<'r>(
+    column: &ColumnFilter,
+    mut cells: impl Iterator<Item = (&'r str, &'r str)> + Clone,
+) -> Option<(&'r str, &'r str)> {
+    let exact = cells.clone().find(|(name, _)| *name == column.name());
+    exact.or_else(|| cells.find(|(name, _)| column.tests[0].condition.is_about(name)))
 }

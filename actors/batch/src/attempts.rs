@@ -26,7 +26,7 @@ use crate::types::BatchError;
 mod campaign;
 pub mod earlier;
 pub(super) mod originals;
-mod reminders;
+pub(super) mod reminders;
 mod results;
 pub(super) mod retried;
 
@@ -56,7 +56,7 @@ impl Batches {
         audience: &Audience,
     ) -> Result<(), BatchError> {
         self.link_follow_up(record, audience).await?;
-        reminders::link(self.store(), record, audience).await
+        reminders::link(self.store(), record, audience, self.0.ports.clock.now()).await
     }
 
     /// Links a batch to those sources of its audience of which it is an attempt.

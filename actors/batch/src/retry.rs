@@ -92,6 +92,8 @@ impl Batches {
             true,
         ))
         .await?;
+        let now = self.0.ports.clock.now();
+        crate::attempts::reminders::link(self.store(), retry, &retry.audience, now).await?;
         let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);

@@ -55,8 +55,8 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
         })
     }),
     Step::new(13, "listing the reminders of campaigns", |task, ()| {
-        task.each_account(|store, account, _| {
-            batch::attempts::earlier::list_reminders(store, account.id)
+        task.each_account(|store, account, now| {
+            batch::attempts::earlier::list_reminders(store, account.id, now)
         })
     }),
 ];

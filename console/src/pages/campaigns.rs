@@ -114,16 +114,7 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     let shown = visit.form.number("people").as_u64();
     let api = visit.api().without_key();
     let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
-    // A page that was opened before an edit must not send the old text.
-    if batch.retry_of.is_none()
-        && api
-            .get(GetCampaign::call(batch.id))
-            .await?
-            .edited_in
-            .is_some()
-    {
-        return visit.redirect(&format!("/console/campaigns/{}", batch.id));
-    }
+    check_not_edited(visit, &batch).await?;
     // A campaign to an audience has all its rows, and only a sealed one can finish.
     if batch.audience.is_some() && !batch.sealed {
         api.get(SealBatch::call(batch.id)).await?;
@@ -149,6 +140,24 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     }
     let change = BatchChange::fields().start_at(at);
     update(visit, change.given(shown, |body, max| body.max_people(max))).await
+}
+
+/// A page that was opened before an edit must neither send the old text, nor save settings that the
+/// edit would then undo.
+async fn check_not_edited(visit: &Visit, batch: &BatchSummary) -> Result<(), Failure> {
+    let may_be_edited = batch.retry_of.is_none() && batch.state == BatchState::Draft;
+    if may_be_edited
+        && visit
+            .get(GetCampaign::call(batch.id))
+            .await?
+            .edited_in
+            .is_some()
+    {
+        return Err(Failure::conflict(
+            visit.translate("This campaign is being edited"),
+        ));
+    }
+    Ok(())
 }
 
 /// Returns the number for the button that starts a draft. A refused start has counted the new
@@ -184,6 +193,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
     // The form sends every setting, so an older page would undo what a colleague has saved.
     if let Some(seen) = visit.form.optional("seen") {
         let present = visit.get(GetBatch::call(&visit.id)).await?.batch;
+        check_not_edited(visit, &present).await?;
         if seen != changeable_settings(&present) {
             let why = visit.translate("These settings were changed after you opened this page, so your changes were not saved. Reload the page and try again.");
             return Err(Failure::field("seen", why));

@@ -41,6 +41,10 @@ pub struct Relatives {
     /// The latest reminders of the batch and of its attempts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reminders: BTreeSet<BatchId>,
+    /// Those reminders, and their attempts, that may have sent within the [`REMINDER_GAP`], or may
+    /// still send. Every group of a reminder's rows reads them, so the others are removed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub recent_reminders: BTreeSet<BatchId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,10 +89,14 @@ impl Relatives {
         }
     }
 
-    pub fn add_reminder(&mut self, reminder: BatchId) {
-        self.reminders.insert(reminder);
-        if self.reminders.len() > MAX_ATTEMPTS {
-            self.reminders.pop_first();
+    /// Adds a reminder, or else an attempt of one.
+    pub fn add_reminder(&mut self, id: BatchId, is_attempt: bool) {
+        self.reminders.extend((!is_attempt).then_some(id));
+        self.recent_reminders.insert(id);
+        for ids in [&mut self.reminders, &mut self.recent_reminders] {
+            if ids.len() > MAX_ATTEMPTS {
+                ids.pop_first();
+            }
         }
     }
 
@@ -303,7 +311,7 @@ mod tests {
         let (mut relatives, id) = (Relatives::default(), |number| BatchId::new(number).unwrap());
 
         for number in (1..=120).chain([1, 120]) {
-            relatives.add_reminder(id(number));
+            relatives.add_reminder(id(number), false);
         }
 
         assert_eq!(relatives.reminders, (21..=120).map(id).collect());

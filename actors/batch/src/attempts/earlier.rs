@@ -6,6 +6,7 @@ use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all
 use zajil_model::batch::attempts::Attempt;
 use zajil_model::batch::{BatchRecord, BatchState};
 use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
@@ -59,15 +60,16 @@ pub async fn convert(store: &dyn RowStore, account: AccountId) -> Result<(), Sto
 
 /// Lists the reminders of an account with their campaigns.
 #[boxed]
-pub async fn list_reminders(store: &dyn RowStore, account: AccountId) -> Result<(), StoreError> {
+pub async fn list_reminders(
+    store: &dyn RowStore,
+    account: AccountId,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     let mut scan = BATCHES.scan(account);
     while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
         for record in rows.iter().filter_map(|row| row.value().ok()) {
-            // A retry has the audience of its first batch.
-            if record.retry_of.is_none() {
-                let linked = reminders::link(store, &record, &record.audience).await;
-                unless_damaged(linked, record.id)?;
-            }
+            let linked = reminders::link(store, &record, &record.audience, now).await;
+            unless_damaged(linked, record.id)?;
         }
     }
     Ok(())

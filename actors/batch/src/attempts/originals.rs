@@ -119,8 +119,12 @@ impl<'a> OriginalSearch<'a> {
                 sent_until: Some(others.sent_until),
                 ..tolerance
             };
-            let rivals = Vec::from_iter(others.batches.iter().map(|other| (other, tolerance)));
-            // Even without rivals: one may be created before this row has left.
+            let started = others
+                .batches
+                .iter()
+                .filter(|other| other.life().started_at.is_some());
+            let rivals = Vec::from_iter(started.map(|other| (other, tolerance)));
+            // Even without rivals: one may start before this row has left, and then asks for it.
             originals.insert(row.id(), tolerance);
             originals.extend(
                 self.search_person(batch, row, &rivals, MessageRecord::id)

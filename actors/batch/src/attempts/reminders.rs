@@ -31,98 +31,123 @@ impl Batches {
     #[boxed]
     pub async fn follow_ups(&self, record: &BatchRecord) -> Result<Vec<BatchRecord>, StoreError> {
         let relatives = stored_relatives(self.store(), record.id).await?;
-        let ids = relatives
-            .attempt_ids()
-            .chain(relatives.reminders.iter().copied());
-        let mut all = self.read(record, ids.collect()).await?;
-        all.retain(|other| other.retry_of.is_none());
+        let mut ids = BTreeSet::from_iter(relatives.attempt_ids());
+        ids.extend(relatives.reminders);
+        let mut all = read(self.store(), record, ids).await?;
+        all.retain(|other| other.retry_of.is_none() && other.check_not_replaced().is_ok());
         Ok(all)
     }
 
-    /// Returns `None` unless this audience makes the batch a reminder that must not repeat others.
+    /// Returns `None` unless this audience makes the batch a reminder, or an attempt of one, that
+    /// must not repeat others.
     pub(crate) async fn other_reminders(
         &self,
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<Option<OtherReminders>, StoreError> {
-        let (store, mut listed) = (self.store(), None);
-        for rows in &audience.batches {
-            if !rows.again && is_reminder(store, record, rows).await? {
-                let relatives = stored_relatives(store, rows.batch).await?;
-                let listed = listed.get_or_insert_with(BTreeSet::new);
-                listed.extend(relatives.reminders);
-                for ancestor in relatives.ancestors {
-                    listed.extend(stored_relatives(store, ancestor).await?.reminders);
-                }
-            }
-        }
-        let Some(mut listed) = listed else {
+        if audience.batches.iter().all(|rows| rows.again) {
             return Ok(None);
-        };
-        listed.retain(|id| *id != record.id && Some(*id) != record.replaces());
-        let sent_until = record.sends_from(self.0.ports.clock.now()) - REMINDER_GAP;
-        let is_same = |other: &BatchRecord| says_the_same(&other.text, &record.text);
-        let mut batches = Vec::new();
-        for other in &self.read(record, listed).await? {
-            if is_same(other) {
-                let members = self.members(other).await?.members;
-                // The attempts of one reminder already send each of its rows only once.
-                if members.iter().all(|member| member.id != record.id) {
-                    batches.extend(members);
-                }
-            }
         }
+        let store = self.store();
+        let own = stored_relatives(store, record.id).await?;
+        let mut reminded = reminded_campaigns(store, record, audience, &own).await?;
+        reminded.retain(|campaign| !campaign.again);
+        if reminded.is_empty() {
+            return Ok(None);
+        }
+        let mut ids =
+            BTreeSet::from_iter(reminded.into_iter().flat_map(|campaign| campaign.recent));
+        // The attempts of one reminder already send each of its rows only once.
+        for id in own
+            .attempt_ids()
+            .chain(own.ancestors.iter().copied())
+            .chain([record.id])
+            .chain(record.replaces())
+        {
+            ids.remove(&id);
+        }
+        let sent_until = record.sends_from(self.0.ports.clock.now()) - REMINDER_GAP;
+        let mut batches = read(store, record, ids).await?;
         batches.retain(|other| {
-            let life = other.life();
-            let is_recent = |end| life.started_at.is_some() && end > sent_until;
-            is_same(other)
+            says_the_same(&other.text, &record.text)
                 && other.is_simulated() == record.is_simulated()
-                && life.ended_at.is_none_or(is_recent)
+                && may_send_after(other, sent_until)
         });
         Ok(Some(OtherReminders {
             sent_until,
             batches,
         }))
     }
-
-    /// Leaves out the batches that are lost or damaged, and those for which another draft stands.
-    async fn read(
-        &self,
-        of: &BatchRecord,
-        ids: BTreeSet<BatchId>,
-    ) -> Result<Vec<BatchRecord>, StoreError> {
-        let read = |id| async move {
-            BATCHES
-                .row(of.account, id)
-                .get_if_intact(self.store())
-                .await
-        };
-        let all = read_all(ids.into_iter().map(read))
-            .await?
-            .into_iter()
-            .flatten();
-        Ok(all
-            .filter(|other| other.check_not_replaced().is_ok())
-            .collect())
-    }
 }
 
-/// Lists a batch with each source of which it is a reminder, and with the ancestors of that source.
-pub(super) async fn link(
+/// Lists a batch with the campaigns of which it is a reminder. Its own ancestors must be linked.
+#[boxed]
+pub(crate) async fn link(
     store: &dyn RowStore,
     record: &BatchRecord,
     audience: &Audience,
+    now: Timestamp,
 ) -> Result<(), BatchError> {
-    for rows in &audience.batches {
-        if is_reminder(store, record, rows).await? {
-            let ancestors = stored_relatives(store, rows.batch).await?.ancestors;
-            for id in ancestors.into_iter().chain([rows.batch]) {
-                let add = |relatives: &mut Relatives| relatives.add_reminder(record.id);
-                change_relatives(store, id, add).await?;
+    if audience.batches.is_empty() {
+        return Ok(());
+    }
+    let own = stored_relatives(store, record.id).await?;
+    for campaign in reminded_campaigns(store, record, audience, &own).await? {
+        let mut old = read(store, record, campaign.recent).await?;
+        old.retain(|other| !may_send_after(other, now - REMINDER_GAP));
+        let add = |relatives: &mut Relatives| {
+            relatives
+                .recent_reminders
+                .retain(|id| old.iter().all(|other| other.id != *id));
+            relatives.add_reminder(record.id, campaign.is_inherited);
+        };
+        change_relatives(store, campaign.id, add).await?;
+    }
+    Ok(())
+}
+
+/// A source of a reminder, or an ancestor of that source.
+struct RemindedCampaign {
+    id: BatchId,
+    /// Its [`Relatives::recent_reminders`].
+    recent: BTreeSet<BatchId>,
+    again: bool,
+    /// Whether the batch is only an attempt of the reminder.
+    is_inherited: bool,
+}
+
+async fn reminded_campaigns(
+    store: &dyn RowStore,
+    record: &BatchRecord,
+    audience: &Audience,
+    own: &Relatives,
+) -> Result<Vec<RemindedCampaign>, StoreError> {
+    let ancestors = read(store, record, own.ancestors.iter().copied().collect()).await?;
+    let mut all = Vec::new();
+    for batch in std::iter::once(record).chain(&ancestors) {
+        let is_own = batch.id == record.id;
+        let sources = if is_own { audience } else { &batch.audience };
+        for rows in &sources.batches {
+            // A retry has the audience of its first batch, which is among its ancestors.
+            if batch.retry_of.is_some() || !is_reminder(store, batch, rows).await? {
+                continue;
+            }
+            let mut line = vec![rows.batch];
+            while let Some(id) = line.pop() {
+                let relatives = stored_relatives(store, id).await?;
+                if id == rows.batch {
+                    line.extend(relatives.ancestors.into_iter().filter(|other| *other != id));
+                }
+                all.push(RemindedCampaign {
+                    id,
+                    recent: relatives.recent_reminders,
+                    again: rows.again,
+                    is_inherited: !is_own,
+                });
             }
         }
     }
-    Ok(())
+    Ok(all)
 }
 
 async fn is_reminder(
@@ -136,4 +161,21 @@ async fn is_reminder(
     let source = BATCHES.row(record.account, rows.batch);
     let source = source.get_if_intact(store).await?;
     Ok(source.is_some_and(|source| !is_attempt(record, rows, &source)))
+}
+
+fn may_send_after(record: &BatchRecord, time: Timestamp) -> bool {
+    let life = record.life();
+    life.ended_at
+        .is_none_or(|end| life.started_at.is_some() && end > time)
+}
+
+/// Reads batches of the same account, except those that are lost or damaged.
+async fn read(
+    store: &dyn RowStore,
+    of: &BatchRecord,
+    ids: BTreeSet<BatchId>,
+) -> Result<Vec<BatchRecord>, StoreError> {
+    let read = |id| async move { BATCHES.row(of.account, id).get_if_intact(store).await };
+    let all = read_all(ids.into_iter().map(read)).await?;
+    Ok(all.into_iter().flatten().collect())
 }

@@ -60,8 +60,16 @@ async fn second_reminder_skips_whom_the_first_has_reached() {
         let earlier = reminder(&server, first).await;
         report_events(&server, earlier, [vec![Expired]]).await;
 
-        assert_eq!(send(&server, earlier).await, ["01 expired", "02 sent"]);
-        assert_eq!(send(&server, later).await, ["01 sent", "02 already_sent"]);
+        let (earlier, repeated) = (send(&server, earlier).await, send(&server, later).await);
+
+        let mut pairs = Vec::from_iter(
+            earlier
+                .iter()
+                .zip(&repeated)
+                .map(|(one, other)| [&one[3..], &other[3..]]),
+        );
+        pairs.sort_unstable();
+        assert_eq!(pairs, [["expired", "sent"], ["sent", "already_sent"]]);
 
         let after = shown(&server, first).await;
         for field in ["by_status", "attempts", "retry_options"] {
@@ -118,12 +126,18 @@ async fn preview_warns_unless_the_repetition_is_sent() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn retries_of_reminders_obey_the_rule_in_both_directions() {
-    for is_retry_first in [true, false] {
+async fn attempts_of_reminders_obey_the_rule_in_both_directions() {
+    for (is_retry, position) in [(true, 0), (true, 1), (false, 0), (false, 1)] {
         let (server, first) = read_by_two().await;
-        let retry = cancel_and_retry(&server, reminder(&server, first).await).await;
-        let mut order = [retry, reminder(&server, first).await];
-        order.rotate_left(usize::from(!is_retry_first));
+        let cancelled = reminder(&server, first).await;
+        let attempt = if is_retry {
+            cancel_and_retry(&server, cancelled).await
+        } else {
+            post(&server, cancelled, "cancel", json!({})).await;
+            draft(&server, "Last day", rows_of(cancelled, "cancelled")).await
+        };
+        let mut order = [attempt, reminder(&server, first).await];
+        order.rotate_left(position);
 
         assert_eq!(send(&server, order[0]).await, BOTH_SENT);
         assert_eq!(send(&server, order[1]).await, BOTH_SKIPPED);
@@ -143,10 +157,18 @@ async fn reminder_and_its_retry_are_sent_after_24_hours() {
     );
     let retry = cancel_and_retry(&server, cancelled).await;
 
-    tokio::time::sleep(Duration::from_mins(24 * 60 - 10)).await;
+    tokio::time::advance(Duration::from_mins(24 * 60 - 10)).await;
     assert_eq!(send(&server, too_early).await, BOTH_SKIPPED);
-    tokio::time::sleep(Duration::from_mins(10)).await;
+    tokio::time::advance(Duration::from_mins(10)).await;
     assert_eq!(send(&server, retry).await, BOTH_SENT);
+
+    // The reminder of yesterday and the cancelled one are no longer read.
+    let latest = reminder(&server, first).await;
+    let stored = RELATIVES.row(first, ()).get(&*server.store).await;
+    assert_eq!(
+        stored.unwrap().unwrap().recent_reminders,
+        [too_early, retry, latest].into()
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -175,7 +197,7 @@ async fn campaign_lists_reminders_and_follow_ups_also_of_0_8() {
         .write(vec![row().put(&without_reminders)])
         .await
         .unwrap();
-    earlier::list_reminders(&*server.store, server.account)
+    earlier::list_reminders(&*server.store, server.account, server.engine.clock().now())
         .await
         .unwrap();
 
@@ -202,4 +224,25 @@ async fn campaign_names_its_edit_until_deletion_or_start() {
     assert_eq!(reopen().await, edited_in().await);
     send(&server, id).await;
     assert_eq!(edited_in().await, Value::Null);
+}
+
+#[tokio::test(start_paused = true)]
+async fn preview_warns_if_a_shown_column_loses_its_filter() {
+    let server = with_club(1).await;
+    let first = to_club(&server, json!({ "only": ["name=P1"] })).await;
+    report_events(&server, first, [vec![Read]]).await;
+
+    for (text, only, warns) in [
+        ("Hi {{name}}", json!([]), true),
+        ("Hi {{name}}", json!(["name=P1"]), false),
+        ("Hi", json!([]), false),
+    ] {
+        let mut new = batch(text);
+        new["only"] = only;
+
+        let previewed = preview(&server, new, rows_of(first, "read")).await;
+
+        assert_eq!(previewed.status, 200, "{}", previewed.text);
+        assert_eq!(previewed.has_cause("filter_not_inherited"), warns, "{text}");
+    }
 }

@@ -42,6 +42,10 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
             let name = visit.translate("Follow-up: {}").replace("{}", &batch.name);
             message.set("name", name);
             people.set("source", "campaign");
+            // Contacts change, and whoever has paid since must not be reminded.
+            if batch.audience.is_some() {
+                copy_filter(&batch, &mut people);
+            }
         } else {
             message.set("name", name_of_copy(visit, &batch.name));
             copy_audience(&batch, &content, &mut people);
@@ -155,10 +159,7 @@ fn copy_audience(batch: &BatchSummary, content: &BatchContent, people: &mut Form
         Some(audience) => take_audience(audience, people),
         None => people.set("source", "file"),
     }
-    for condition in &batch.only {
-        people.add("only", condition);
-    }
-    people.set("date_order", joined(&batch.date_order));
+    copy_filter(batch, people);
     if let Some(excluded) = &batch.exclude {
         people.set("exclude_group_ids", joined(&excluded.group_ids));
         for (rows, prefix) in excluded.batches.iter().zip(exclusion_prefixes()) {
@@ -167,6 +168,13 @@ fn copy_audience(batch: &BatchSummary, content: &BatchContent, people: &mut Form
             people.set(&format!("{prefix}button"), rows.button.or_empty());
         }
     }
+}
+
+fn copy_filter(batch: &BatchSummary, people: &mut Form) {
+    for condition in &batch.only {
+        people.add("only", condition);
+    }
+    people.set("date_order", joined(&batch.date_order));
 }
 
 /// The steps offer either contacts or one earlier campaign. Only the API can combine them.

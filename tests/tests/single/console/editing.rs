@@ -116,7 +116,10 @@ async fn edit_keeps_the_list_and_sends_only_the_new_text() -> Result<()> {
     assert!(batch(&scenario, &scheduled).await["start_at"].is_null());
     let again = user.post(&format!("{scheduled}/edit"), "").await;
     assert_eq!(target(again), draft);
-    user.post(&format!("{scheduled}/start"), "people=2").await;
+    for (action, form) in [("start", "people=2"), ("change", "seen=1&name=Lost")] {
+        let refused = user.post(&format!("{scheduled}/{action}"), form).await;
+        assert_has(&refused.expect_status(409).text(), "is being edited");
+    }
     let page = user.get(&scheduled).await.text();
     assert_has(&page, &format!(r#"href="{draft}">Open the edit"#));
     assert!(!page.contains("ready to send"), "{page}");

@@ -68,7 +68,7 @@ impl Batches {
         let block = rows.first_block().await?.unwrap_or_default();
         let checked = check_columns(&planned.record, &block);
         checked.map_err(|error| super::rows::explained(error, rows.missing_columns()))?;
-        Ok(rows.dropped_languages().collect())
+        Ok(rows.dropped_settings)
     }
 
     /// Stores a batch together with its order and the rows in `along`.

@@ -1,7 +1,7 @@
 //! Reads the rows of an audience for a batch, and notes what its sender should know.
 
-use zajil_actors_reading::{RowReader, UploadRow};
-use zajil_model::batch::audience::Audience;
+use zajil_actors_reading::{RowReader, UploadRow, Wording};
+use zajil_model::batch::audience::{Audience, AudienceMode};
 use zajil_model::batch::order::Kept;
 use zajil_model::batch::{BatchRecord, Duplicates};
 use zajil_model::contacts::Contact;
@@ -21,8 +21,8 @@ pub struct AudienceRows<'a> {
     /// Whether all rows come from contacts.
     needs_contacts: bool,
     has_kept_rows: bool,
-    /// Language columns of the earlier batches, if the new one sends a template without any.
-    dropped_languages: Vec<String>,
+    /// Warnings about the settings of the earlier batches that the new one lacks.
+    pub(super) dropped_settings: Vec<Problem>,
     /// The latest other reminder that sends the same message at about the same time.
     same_reminder: Option<BatchId>,
 }
@@ -56,25 +56,41 @@ impl Batches {
             cells,
             needs_contacts: kept.is_none() && audience.batches.is_empty(),
             has_kept_rows: kept.is_some(),
-            dropped_languages: self.dropped_languages(record, audience).await?,
+            dropped_settings: self.dropped_settings(record, audience).await?,
         })
     }
 
-    async fn dropped_languages(
+    /// Warns of the settings of earlier batches that the new one lacks, and probably needs.
+    async fn dropped_settings(
         &self,
         record: &BatchRecord,
         audience: &Audience,
-    ) -> Result<Vec<String>, BatchError> {
-        let mut columns = Vec::new();
-        if record.text.channel_template.is_some() && record.text.language_column().is_none() {
-            for rows in &audience.batches {
-                let earlier = self.current_record(record.account, rows.batch).await?;
-                columns.extend(earlier.text.language_column().map(str::to_owned));
+    ) -> Result<Vec<Problem>, BatchError> {
+        let (text, mut warnings) = (&record.text, Vec::new());
+        for rows in &audience.batches {
+            let earlier = self.current_record(record.account, rows.batch).await?;
+            if text.channel_template.is_some() && text.language_column().is_none() {
+                let column = earlier.text.language_column();
+                warnings.extend(column.map(problem::language_column_not_inherited));
+            }
+            // A reminder has the current values, so it would tell somebody who has paid to pay 0.
+            for condition in &earlier.text.only {
+                let (column, wording) = ([&*condition.column], Wording::parse(text));
+                let is_shown = wording
+                    .templates()
+                    .any(|text| text.column_uses(&column).next().is_some());
+                if is_shown
+                    && (rows.again || !rows.outcome.is_unsent())
+                    && record.rules.audience_mode != AudienceMode::Fixed
+                    && !text.only.iter().any(|own| own.is_about(&condition.column))
+                    && self.follows_contacts(record.account, audience).await?
+                {
+                    warnings.push(problem::filter_not_inherited(condition));
+                }
             }
         }
-        columns.sort_unstable();
-        columns.dedup();
-        Ok(columns)
+        warnings.dedup();
+        Ok(warnings)
     }
 }
 
@@ -109,7 +125,7 @@ impl AudienceRows<'_> {
             .chain(self.same_reminder.map(problem::reminder_repeated))
             .chain(nobody)
             .chain((gaps.kept_refusals > 0).then(problem::refused_rows_stay_out))
-            .chain(self.dropped_languages())
+            .chain(self.dropped_settings.clone())
             .chain(self.cells.warnings())
             .collect()
     }
@@ -133,11 +149,6 @@ impl AudienceRows<'_> {
     pub(super) fn missing_columns(&self) -> Vec<Problem> {
         let batches = self.reader.gaps.without_cells.iter();
         batches.map(problem::columns_gone).collect()
-    }
-
-    pub(super) fn dropped_languages(&self) -> impl Iterator<Item = Problem> {
-        let columns = self.dropped_languages.iter();
-        columns.map(problem::language_column_not_inherited)
     }
 }
 

@@ -59,7 +59,7 @@ pub(super) async fn show(
     output::warnings(&batch);
     if !is_merged {
         let printed = print_result(client, &batch.data, scope).await?;
-        return print_follow_ups(client, &printed).await;
+        return print_related(client, &printed).await;
     }
     let mut note = None;
     if let Some(latest) = batch.data.attempts.last() {
@@ -67,18 +67,26 @@ pub(super) async fn show(
         note = Some(merged_note(&latest));
     }
     output::print(&screen::text_with_note(&batch.data, note))?;
-    print_follow_ups(client, &batch.data).await
+    print_related(client, &batch.data).await
 }
 
-async fn print_follow_ups(client: &NodeClient, batch: &BatchDetail) -> Result<()> {
-    if batch.reminders.is_empty() && batch.attempts == batch.retries {
-        return Ok(());
+/// Prints the follow-ups of a campaign, and warns if somebody is editing it.
+async fn print_related(client: &NodeClient, batch: &BatchDetail) -> Result<()> {
+    let has_follow_ups = !batch.reminders.is_empty() || batch.attempts != batch.retries;
+    let is_draft = batch.batch.state == BatchState::Draft;
+    if (has_follow_ups || is_draft)
+        && let Some(found) = if_found(client.call(GetCampaign::call(batch.batch.id)).await)?
+    {
+        if is_draft && found.data.edited_in.is_some() {
+            output::warning(
+                "this campaign is being edited in the console, so a start sends its old version",
+            );
+        }
+        if !found.data.follow_ups.is_empty() {
+            output::print(&list::follow_ups(found.data.follow_ups))?;
+        }
     }
-    let found = if_found(client.call(GetCampaign::call(batch.batch.id)).await)?;
-    match found.map(|reply| reply.data.follow_ups) {
-        Some(all) if !all.is_empty() => output::print(&list::follow_ups(all)),
-        _ => Ok(()),
-    }
+    Ok(())
 }
 
 /// Prints a batch alone, or its campaign with the retries. Returns the batch whose figures it has

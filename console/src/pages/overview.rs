@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use askama::Template;
 use jiff::civil::Date;
+use zajil_contract::batches::{BatchSummary, BatchWait, GetBatch};
 use zajil_contract::overview::{
     CountedBatch, GetOverview, GetRecentFigures, Overview, RecentFigures,
 };
 use zajil_contract::reports::ReportDay;
 use zajil_contract::time::{ApiDay, ApiTime};
 use zajil_contract::webhooks::{ListWebhooks, ShownEndpoint};
+use zajil_contract::words::BatchState;
 
 use super::campaigns::{current_batch, has_paused_itself, has_refused_start, has_too_many_people};
 use super::reports::cells::Cell;
@@ -38,6 +40,8 @@ struct OverviewPage<'a> {
     overview: Overview,
     webhooks: Vec<ShownEndpoint>,
     failed: Vec<CountedBatch>,
+    /// The campaigns that wait for their contacts.
+    waiting: Vec<(BatchSummary, BatchWait)>,
     recent: RecentFigures,
     /// `false` while the account has only simulated numbers, which cost nothing, unless a deleted
     /// number has real messages in this month.
@@ -64,6 +68,10 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         // The figures matter more. If a step cannot be read, the page comes without the steps.
         preparations = Box::pin(Preparations::read(visit)).await.ok();
     }
+    let mut waiting = Vec::new();
+    for campaign in &overview.batches {
+        waiting.extend(Box::pin(wait_for_contacts(visit, current_batch(campaign))).await);
+    }
     let mut failed = overview.ended_batches.clone();
     failed.retain(|campaign| has_just_failed(campaign, visit.now()));
     overview
@@ -75,6 +83,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         overview,
         webhooks,
         failed,
+        waiting,
         recent,
         is_real,
         preparations,
@@ -87,6 +96,23 @@ impl Visit {
         let call = GetOverview::call().real_only(true).as_campaigns(true);
         self.get(call).await
     }
+}
+
+/// Only the owner of a campaign knows its waits. If it does not respond, the page comes without them.
+async fn wait_for_contacts(
+    visit: &Visit,
+    batch: &BatchSummary,
+) -> Option<(BatchSummary, BatchWait)> {
+    let asks = batch.audience.is_some() || batch.exclude.is_some() || batch.retry_of.is_some();
+    if batch.state != BatchState::Running || !asks {
+        return None;
+    }
+    let detail = visit.get(GetBatch::call(batch.id)).await.ok()?;
+    let wait = detail
+        .waiting
+        .into_iter()
+        .find(BatchWait::is_for_contacts)?;
+    Some((detail.batch, wait))
 }
 
 /// The month has UTC days, as a report does.
@@ -139,6 +165,7 @@ impl OverviewPage<'_> {
         self.overview.troubled.is_empty()
             && self.webhooks.is_empty()
             && self.failed.is_empty()
+            && self.waiting.is_empty()
             && !campaigns
                 .any(|campaign| has_paused_itself(&campaign.pause) || has_refused_start(campaign))
     }

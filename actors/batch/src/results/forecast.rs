@@ -79,7 +79,11 @@ impl Prospects {
             };
         }
         let mut neighbours = Vec::new();
-        if unsettled(&totals.all) > 0 {
+        if totals
+            .by_instance
+            .iter()
+            .any(|(_, counts)| unsettled(counts) > 0)
+        {
             let known = self.shared.iter().filter(|(_, usage)| usage.is_some());
             let businesses = Vec::from_iter(known.map(|(business, _)| *business));
             let read = batches.neighbours(record, &businesses);

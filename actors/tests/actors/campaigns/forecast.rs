@@ -127,6 +127,28 @@ async fn draft_counts_only_running_and_scheduled_neighbours() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn preview_counts_a_running_neighbour() {
+    let world = World::new(per_second(1.0)).await;
+    world
+        .start_batch(world.batch_with(BatchRules::default()), 900)
+        .await;
+    let (engine, new) = (
+        &world.engine,
+        world.ending_after(600, BatchRules::default()),
+    );
+    let preview = engine
+        .batches()
+        .preview(world.account, new, engine.marketing_caps());
+    let mut preview = preview.await.unwrap();
+    let list = rows(0, 500).into_iter().map(Into::into).collect();
+    preview.add_rows(list).await.unwrap();
+
+    let forecast = preview.forecast(world.clock.now()).await.unwrap();
+
+    assert_eq!(forecast.expiring, 200);
+}
+
+#[tokio::test(start_paused = true)]
 async fn forecast_counts_a_neighbour_of_another_node() {
     let cluster = TestCluster::new(2).await;
     let account = cluster.account().await;

@@ -73,6 +73,17 @@ pub struct BatchWait {
     pub wait: Wait,
 }
 
+impl BatchWait {
+    /// Whether the rows wait until somebody repairs their contacts, or the access to them.
+    pub const fn is_for_contacts(&self) -> bool {
+        use crate::words::WaitCause::{ContactsUnread, RecipientsMissing, ValuesInvalid};
+        matches!(
+            self.wait.cause,
+            Some(RecipientsMissing | ValuesInvalid | ContactsUnread)
+        )
+    }
+}
+
 /// Rows that have failed with one reason and error code.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FailedRows {

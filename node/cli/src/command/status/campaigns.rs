@@ -1,4 +1,5 @@
-//! Campaigns in `zajil status`: only those that could not start, or whose messages will expire.
+//! Campaigns in `zajil status`: only those that could not start, that wait for their contacts, or
+//! whose messages will expire.
 
 use zajil_contract::batches::{BatchSummary, GetBatch};
 use zajil_contract::overview::GetOverview;
@@ -35,6 +36,9 @@ async fn problem(client: &NodeClient, batch: &BatchSummary) -> Option<String> {
         Ok(reply) => reply.data,
         Err(error) => return Some(format!("cannot read its forecast: {error}")),
     };
+    if let Some(rows) = detail.waiting.iter().find(|rows| rows.is_for_contacts()) {
+        return Some(shown(&rows.wait.message));
+    }
     let (rows, expiry) = (detail.expiring, shown_time(detail.expires_at));
     (rows > 0).then(|| format!("about {rows} messages will expire unsent at {expiry}"))
 }

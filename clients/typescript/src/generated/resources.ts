@@ -52,8 +52,6 @@ export class BatchesResource extends api.BatchesApi {
 
     readonly getCampaignRefusals = this.getBatchRefusals;
 
-    readonly renewCampaign = this.renewBatch;
-
     readonly replaceCampaign = this.replaceBatch;
 
     readonly getCampaignReport = this.getBatchReport;
@@ -219,8 +217,12 @@ export class MessagesResource extends api.MessagesApi {
 }
 
 export class PeopleResource extends api.PeopleApi {
+    override async getPerson(request: Named<api.GetPersonRequest, typeof NAMES>, init?: RequestInit | api.InitOverrideFunction) {
+        return super.getPerson(renamed(request, NAMES), init);
+    }
+
     /** Yields the entries of all pages of `getPerson`. */
-    iterPersonMessages(request: Omit<api.GetPersonRequest, 'page'>, init?: RequestInit | api.InitOverrideFunction): AsyncGenerator<api.PersonMessage, void> {
+    iterPersonMessages(request: Named<Omit<api.GetPersonRequest, 'page'>, typeof NAMES>, init?: RequestInit | api.InitOverrideFunction): AsyncGenerator<api.PersonMessage, void> {
         return entries((cursor) => this.getPerson({ ...request, cursor }, init), (page) => page.messages, request.cursor);
     }
 }

@@ -184,6 +184,8 @@ __all__ = [
     "InstanceStatus",
     "InstanceStatusResponse",
     "LanguageResults",
+    "LeftOutReason",
+    "LeftOutRow",
     "LiftedOptOut",
     "ListFormat",
     "ListRow",
@@ -240,6 +242,7 @@ __all__ = [
     "PersonDetailResponse",
     "PersonExport",
     "PersonExportResponse",
+    "PersonInBatch",
     "PersonMessage",
     "PersonRequest",
     "PersonRow",
@@ -540,6 +543,8 @@ lazy from zajil.generated.models.instance_stats import InstanceStats as Instance
 lazy from zajil.generated.models.instance_status import InstanceStatus as InstanceStatus
 lazy from zajil.generated.models.instance_status_response import InstanceStatusResponse as InstanceStatusResponse
 lazy from zajil.generated.models.language_results import LanguageResults as LanguageResults
+lazy from zajil.generated.models.left_out_reason import LeftOutReason as LeftOutReason
+lazy from zajil.generated.models.left_out_row import LeftOutRow as LeftOutRow
 lazy from zajil.generated.models.lifted_opt_out import LiftedOptOut as LiftedOptOut
 lazy from zajil.generated.models.list_format import ListFormat as ListFormat
 lazy from zajil.generated.models.list_row import ListRow as ListRow
@@ -596,6 +601,7 @@ lazy from zajil.generated.models.person_detail import PersonDetail as PersonDeta
 lazy from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
 lazy from zajil.generated.models.person_export import PersonExport as PersonExport
 lazy from zajil.generated.models.person_export_response import PersonExportResponse as PersonExportResponse
+lazy from zajil.generated.models.person_in_batch import PersonInBatch as PersonInBatch
 lazy from zajil.generated.models.person_message import PersonMessage as PersonMessage
 lazy from zajil.generated.models.person_request import PersonRequest as PersonRequest
 lazy from zajil.generated.models.person_row import PersonRow as PersonRow

@@ -160,6 +160,8 @@ lazy from zajil.generated import InstanceStats
 lazy from zajil.generated import InstanceStatus
 lazy from zajil.generated import InstanceStatusResponse
 lazy from zajil.generated import LanguageResults
+lazy from zajil.generated import LeftOutReason
+lazy from zajil.generated import LeftOutRow
 lazy from zajil.generated import LiftedOptOut
 lazy from zajil.generated import ListFormat
 lazy from zajil.generated import ListRow
@@ -216,6 +218,7 @@ lazy from zajil.generated import PersonDetail
 lazy from zajil.generated import PersonDetailResponse
 lazy from zajil.generated import PersonExport
 lazy from zajil.generated import PersonExportResponse
+lazy from zajil.generated import PersonInBatch
 lazy from zajil.generated import PersonMessage
 lazy from zajil.generated import PersonRequest
 lazy from zajil.generated import PersonRow
@@ -730,8 +733,6 @@ class BatchesResource(BatchesApi):
         return call_with_fields(super().preview_batch_retry, RetryInput, args, renamed(kwargs, API_NAMES))
 
     preview_campaign_retry = preview_batch_retry
-
-    renew_campaign = BatchesApi.renew_batch
 
     @overload
     def replace_batch(
@@ -1519,22 +1520,6 @@ class AsyncBatchesResource:
         return await self._threads.wrap(self._resource.preview_batch_retry)(*args, **kwargs)
 
     preview_campaign_retry = preview_batch_retry
-
-    async def renew_batch(
-        self,
-        id: int,
-        *,
-        idempotency_key: Optional[str] = None,
-        _request_timeout: Union[None, float, Tuple[float, float]] = None,
-        _request_auth: Optional[Dict[str, Any]] = None,
-        _content_type: Optional[str] = None,
-        _headers: Optional[Dict[str, Any]] = None,
-        _host_index: int = 0,
-    ) -> BatchDetailResponse:
-        'Gives a campaign the current values of its contacts.'
-        return await self._threads.wrap(self._resource.renew_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
-
-    renew_campaign = renew_batch
 
     @overload
     async def replace_batch(
@@ -5945,6 +5930,47 @@ class AsyncMessagesResource:
 from zajil.generated import PeopleApi
 
 class PeopleResource(PeopleApi):
+    @overload
+    def get_person(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        by_sending: Optional[bool] = None,
+        batch_id: Optional[int] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PersonDetailResponse:
+        'Shows a person.'
+
+    @overload
+    def get_person(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        by_sending: Optional[bool] = None,
+        campaign_id: Optional[int] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PersonDetailResponse:
+        'Shows a person.'
+
+    def get_person(self, *args: Any, **kwargs: Any) -> PersonDetailResponse:
+        'Shows a person.'
+        return super().get_person(*args, **renamed(kwargs, API_NAMES))
+
+    @overload
     def iter_person_messages(
         self,
         address: str,
@@ -5953,6 +5979,7 @@ class PeopleResource(PeopleApi):
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
         by_sending: Optional[bool] = None,
+        batch_id: Optional[int] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -5960,7 +5987,32 @@ class PeopleResource(PeopleApi):
         _host_index: int = 0,
     ) -> Iterator[PersonMessage]:
         """Yields the entries of all pages of `get_person`."""
-        return entries(self.get_person, 'messages', address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def iter_person_messages(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        by_sending: Optional[bool] = None,
+        campaign_id: Optional[int] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[PersonMessage]:
+        """Yields the entries of all pages of `get_person`."""
+
+    def iter_person_messages(
+        self,
+        address: str,
+        **kwargs: Any,
+    ) -> Iterator[PersonMessage]:
+        """Yields the entries of all pages of `get_person`."""
+        return entries(self.get_person, 'messages', address=address, **kwargs)
 
 
 class AsyncPeopleResource:
@@ -5996,6 +6048,7 @@ class AsyncPeopleResource:
         'Exports all that the account holds about a person.'
         return await self._threads.wrap(self._resource.export_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
     async def get_person(
         self,
         address: str,
@@ -6004,6 +6057,7 @@ class AsyncPeopleResource:
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
         by_sending: Optional[bool] = None,
+        batch_id: Optional[int] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -6011,8 +6065,30 @@ class AsyncPeopleResource:
         _host_index: int = 0,
     ) -> PersonDetailResponse:
         'Shows a person.'
-        return await self._threads.wrap(self._resource.get_person)(address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def get_person(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        by_sending: Optional[bool] = None,
+        campaign_id: Optional[int] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PersonDetailResponse:
+        'Shows a person.'
+
+    async def get_person(self, *args: Any, **kwargs: Any) -> PersonDetailResponse:
+        'Shows a person.'
+        return await self._threads.wrap(self._resource.get_person)(*args, **kwargs)
+
+    @overload
     def iter_person_messages(
         self,
         address: str,
@@ -6021,6 +6097,7 @@ class AsyncPeopleResource:
         per_page: Optional[int] = None,
         cursor: Optional[str] = None,
         by_sending: Optional[bool] = None,
+        batch_id: Optional[int] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -6028,7 +6105,32 @@ class AsyncPeopleResource:
         _host_index: int = 0,
     ) -> AsyncIterator[PersonMessage]:
         """Yields the entries of all pages of `get_person`."""
-        return entries_async(self.get_person, 'messages', address=address, country=country, per_page=per_page, cursor=cursor, by_sending=by_sending, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def iter_person_messages(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        by_sending: Optional[bool] = None,
+        campaign_id: Optional[int] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[PersonMessage]:
+        """Yields the entries of all pages of `get_person`."""
+
+    def iter_person_messages(
+        self,
+        address: str,
+        **kwargs: Any,
+    ) -> AsyncIterator[PersonMessage]:
+        """Yields the entries of all pages of `get_person`."""
+        return entries_async(self.get_person, 'messages', address=address, **kwargs)
 
 
 from zajil.generated import SuppressionsApi

@@ -137,7 +137,7 @@ export interface GetBatchReportRequest {
      */
     with_retries?: boolean | undefined;
     /**
-     * Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+     * Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`
      */
     left_out?: boolean | undefined;
     /**
@@ -256,17 +256,6 @@ export interface PreviewBatchRetryRequest {
      * 
      */
     body: RetryInput;
-    /**
-     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
-     */
-    idempotencyKey?: string | undefined;
-}
-
-export interface RenewBatchRequest {
-    /**
-     * The id of the campaign
-     */
-    id: number;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -575,7 +564,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It cannot be started again. After a 200 response, no further messages of the campaign are sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first campaign or of an automatic retry ends all automatic retries that are not created yet.  Permission of the API key: `send_message`.
+     * It cannot be started again. After a 200 response, no further messages of the campaign are sent. The cancel of a first campaign or of an automatic retry also cancels all automatic retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has such a retry, or if that was cancelled before.  Permission of the API key: `send_message`.
      * Cancels a campaign.
      */
     async cancelBatchRaw(requestParameters: CancelBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -586,7 +575,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It cannot be started again. After a 200 response, no further messages of the campaign are sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first campaign or of an automatic retry ends all automatic retries that are not created yet.  Permission of the API key: `send_message`.
+     * It cannot be started again. After a 200 response, no further messages of the campaign are sent. The cancel of a first campaign or of an automatic retry also cancels all automatic retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has such a retry, or if that was cancelled before.  Permission of the API key: `send_message`.
      * Cancels a campaign.
      */
     async cancelBatch(requestParameters: CancelBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
@@ -1349,61 +1338,6 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Creates request options for renewBatch without sending the request
-     */
-    async renewBatchRequestOpts(requestParameters: RenewBatchRequest): Promise<runtime.RequestOpts> {
-        if (requestParameters['id'] == null) {
-            throw new runtime.RequiredError(
-                'id',
-                'Required parameter "id" was null or undefined when calling renewBatch().'
-            );
-        }
-
-        const queryParameters: any = {};
-
-        const headerParameters: runtime.HTTPHeaders = {};
-
-        if (requestParameters['idempotencyKey'] != null) {
-            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
-        }
-
-        if (this.configuration && this.configuration.apiKey) {
-            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
-        }
-
-
-        let urlPath = `/batches/{id}/renew`;
-        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
-
-        return {
-            path: urlPath,
-            method: 'POST',
-            headers: headerParameters,
-            query: queryParameters,
-        };
-    }
-
-    /**
-     * A campaign does this by itself at its start, so you need this route only to see the new values earlier. A new campaign with the same people takes its place. If the campaign was paused with the rule `values_changed`, the new one starts. A draft keeps its start time.  Permission of the API key: `send_message`.
-     * Gives a campaign the current values of its contacts.
-     */
-    async renewBatchRaw(requestParameters: RenewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
-        const requestOptions = await this.renewBatchRequestOpts(requestParameters);
-        const response = await this.request(requestOptions, initOverrides);
-
-        return new runtime.JSONApiResponse(response);
-    }
-
-    /**
-     * A campaign does this by itself at its start, so you need this route only to see the new values earlier. A new campaign with the same people takes its place. If the campaign was paused with the rule `values_changed`, the new one starts. A draft keeps its start time.  Permission of the API key: `send_message`.
-     * Gives a campaign the current values of its contacts.
-     */
-    async renewBatch(requestParameters: RenewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
-        const response = await this.renewBatchRaw(requestParameters, initOverrides);
-        return await response.value();
-    }
-
-    /**
      * Creates request options for replaceBatch without sending the request
      */
     async replaceBatchRequestOpts(requestParameters: ReplaceBatchRequest): Promise<runtime.RequestOpts> {
@@ -1800,7 +1734,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures.  Permission of the API key: `send_message`.
+     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures. The row of a contact has the current values, unless `audience_mode` is `fixed`.  Permission of the API key: `send_message`.
      * Sends the message of one row to up to five people.
      */
     async testBatchRaw(requestParameters: TestBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<TestMessageListResponse>> {
@@ -1811,7 +1745,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures.  Permission of the API key: `send_message`.
+     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures. The row of a contact has the current values, unless `audience_mode` is `fixed`.  Permission of the API key: `send_message`.
      * Sends the message of one row to up to five people.
      */
     async testBatch(requestParameters: TestBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<TestMessageListResponse> {

@@ -53,6 +53,10 @@ export interface GetPersonRequest {
      * Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty
      */
     by_sending?: boolean | undefined;
+    /**
+     * Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`
+     */
+    batch_id?: number | undefined;
 }
 
 /**
@@ -197,6 +201,10 @@ export class PeopleApi extends runtime.BaseAPI {
 
         if (requestParameters['by_sending'] != null) {
             queryParameters['by_sending'] = requestParameters['by_sending'];
+        }
+
+        if (requestParameters['batch_id'] != null) {
+            queryParameters['batch_id'] = requestParameters['batch_id'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -157,11 +157,13 @@ export interface Batch {
      */
     audience?: Exclusion | null | undefined;
     /**
-     * When the last complete check of its audience began. A pause clears it.
+     * When the last check of all its waiting rows began, usually at the start or at a resume. A
+     * pause clears it. Each row is also judged at its turn.
      */
     audience_checked_at?: string | null | undefined;
     /**
-     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     * `checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values
+     * of its contacts.
      */
     audience_mode?: AudienceMode | null | undefined;
     /**
@@ -278,6 +280,11 @@ export interface Batch {
      * Id of the campaign whose rows this one sends again.
      */
     retry_of?: number | null | undefined;
+    /**
+     * The automatic retry that has begun and not ended. Only a first campaign shows it, and not in
+     * lists. A cancel of that campaign cancels the retry.
+     */
+    running_retry_id?: number | null | undefined;
     /**
      * Whether the campaign accepts no more rows.
      */
@@ -400,11 +407,13 @@ export interface BatchDetail {
      */
     audience?: Exclusion | null | undefined;
     /**
-     * When the last complete check of its audience began. A pause clears it.
+     * When the last check of all its waiting rows began, usually at the start or at a resume. A
+     * pause clears it. Each row is also judged at its turn.
      */
     audience_checked_at?: string | null | undefined;
     /**
-     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     * `checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values
+     * of its contacts.
      */
     audience_mode?: AudienceMode | null | undefined;
     /**
@@ -521,6 +530,11 @@ export interface BatchDetail {
      * Id of the campaign whose rows this one sends again.
      */
     retry_of?: number | null | undefined;
+    /**
+     * The automatic retry that has begun and not ended. Only a first campaign shows it, and not in
+     * lists. A cancel of that campaign cancels the retry.
+     */
+    running_retry_id?: number | null | undefined;
     /**
      * Whether the campaign accepts no more rows.
      */
@@ -672,6 +686,11 @@ export interface BatchDetail {
      */
     refused: number;
     /**
+     * Ids of its latest 100 reminders, oldest first: the campaigns whose audience has taken its
+     * rows, and that are no attempts.
+     */
+    reminders?: Array<number> | undefined;
+    /**
      * Rows whose recipient wrote back or tapped a button.
      */
     replies?: number | undefined;
@@ -689,8 +708,7 @@ export interface BatchDetail {
      */
     retryable_unknown?: number | undefined;
     /**
-     * Rows processed so far. Use this value as `from_row` to resume an upload. Until the campaign
-     * is sealed, a message that was renewed with the values of its contact counts as a further row.
+     * Rows processed so far. Use this value as `from_row` to resume an upload.
      */
     rows_received: number;
     /**
@@ -769,8 +787,9 @@ export interface BatchInput {
      */
     audience?: Audience | null | undefined;
     /**
-     * `checked` (default) skips people who have left the audience or are now excluded.
-     * `growing` also adds those who join its groups before the start. `fixed` does neither.
+     * `checked` (default) sends the current values of contacts, and skips people who have left
+     * the audience or are excluded when their turn comes. `growing` also adds those who join
+     * its groups before the start. `fixed` sends the rows as they were copied.
      */
     audience_mode?: AudienceMode | null | undefined;
     /**
@@ -1467,9 +1486,17 @@ export interface CampaignDetail {
      */
     batch: BatchDetail;
     /**
+     * If `batch` has not begun: id of the draft in which a user of the console is editing it.
+     */
+    edited_in?: number | null | undefined;
+    /**
      * Id of the first campaign.
      */
     first_id: number;
+    /**
+     * The latest 20 reminders and follow-ups of `batch`, each with its retries, oldest first.
+     */
+    follow_ups?: Array<CountedBatch> | undefined;
     /**
      * `false` without retries, and above 100,000 rows.
      */
@@ -3008,11 +3035,13 @@ export interface CountedBatch {
      */
     audience?: Exclusion | null | undefined;
     /**
-     * When the last complete check of its audience began. A pause clears it.
+     * When the last check of all its waiting rows began, usually at the start or at a resume. A
+     * pause clears it. Each row is also judged at its turn.
      */
     audience_checked_at?: string | null | undefined;
     /**
-     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     * `checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values
+     * of its contacts.
      */
     audience_mode?: AudienceMode | null | undefined;
     /**
@@ -3129,6 +3158,11 @@ export interface CountedBatch {
      * Id of the campaign whose rows this one sends again.
      */
     retry_of?: number | null | undefined;
+    /**
+     * The automatic retry that has begun and not ended. Only a first campaign shows it, and not in
+     * lists. A cancel of that campaign cancels the retry.
+     */
+    running_retry_id?: number | null | undefined;
     /**
      * Whether the campaign accepts no more rows.
      */
@@ -3601,6 +3635,8 @@ export type Duplicates = typeof Duplicates[keyof typeof Duplicates];
 export interface EarlierRows {
     /**
      * Whether unsent rows are taken even if another attempt has sent them, or is going to.
+     * In a reminder: whether people get the message even if another reminder of the campaign
+     * has sent it to them in the last 24 hours.
      * In an exclusion: whether everybody who is not excluded gets the same message again.
      * Some people then get both messages. Default: false.
      */
@@ -3858,7 +3894,7 @@ export type EventType = typeof EventType[keyof typeof EventType];
  */
 export interface ExcludedRows {
     /**
-     * Whether unsent rows are taken even if another attempt has them.
+     * Whether people get the message even if another attempt or reminder sends it to them.
      */
     again?: boolean | undefined;
     /**
@@ -5143,6 +5179,42 @@ export interface LanguageResults {
      */
     skipped: number;
 }
+
+/**
+ * 
+ * @export
+ */
+export const LeftOutReason = {
+    Duplicate: 'duplicate',
+    Excluded: 'excluded',
+    NotInFilter: 'not_in_filter',
+    NoConsent: 'no_consent',
+    NeverAsked: 'never_asked',
+    OptedOut: 'opted_out',
+} as const;
+export type LeftOutReason = typeof LeftOutReason[keyof typeof LeftOutReason];
+
+/**
+ * A row without errors that became no message.
+ * @export
+ * @interface LeftOutRow
+ */
+export interface LeftOutRow {
+    /**
+     * Line of the list on which the row begins, from 1.
+     */
+    line?: number | null | undefined;
+    /**
+     * Why the row was left out.
+     */
+    reason: LeftOutReason;
+    /**
+     * Phone number or user id. `null` if the row has no valid one.
+     */
+    recipient?: string | null | undefined;
+}
+
+
 /**
  * A person whose reply did not ask to stop.
  * @export
@@ -6528,6 +6600,10 @@ export interface PersonDetail {
      */
     addresses: Array<string>;
     /**
+     * Only with `batch_id`.
+     */
+    batch?: PersonInBatch | null | undefined;
+    /**
      * Whether the marketing cap of the account would skip a message now, on any of its numbers.
      */
     capped?: boolean | undefined;
@@ -6671,6 +6747,50 @@ export interface PersonExportResponse {
      */
     warnings?: Array<string> | null | undefined;
 }
+/**
+ * Why a campaign has left a person out, or would do so now.
+ * @export
+ * @interface PersonInBatch
+ */
+export interface PersonInBatch {
+    /**
+     * Id of the campaign.
+     */
+    batch_id: number;
+    /**
+     * Whether the campaign has a message for the person, in any status. A contact that has begun to
+     * match after the recipients were copied has none.
+     */
+    has_message: boolean;
+    /**
+     * The first 50 of the person's rows that the campaign has left out.
+     */
+    left_out: Array<LeftOutRow>;
+    /**
+     * Name of the campaign.
+     */
+    name: string;
+    /**
+     * Why the person's contact does not belong to the campaign now: `contact_deleted` if they have
+     * no contact, `excluded`, `left_group` if it is in none of the groups, `not_in_filter`,
+     * `no_consent` or `invalid_values`. `null` if it belongs.
+     */
+    reason?: FailureReason | null | undefined;
+    /**
+     * The first 50 of the person's rows that the campaign has refused.
+     */
+    refused: Array<RefusedRow>;
+    /**
+     * Whether the campaign takes contacts. If not, the next two fields are empty.
+     */
+    takes_contacts: boolean;
+    /**
+     * The conditions of `only` that the contact does not meet now.
+     */
+    unmet_conditions: Array<string>;
+}
+
+
 /**
  * A message to or from a person.
  * @export
@@ -9906,6 +10026,9 @@ export const WaitCause = {
     Stalled: 'stalled',
     AudienceCheck: 'audience_check',
     ClockJump: 'clock_jump',
+    RecipientsMissing: 'recipients_missing',
+    ValuesInvalid: 'values_invalid',
+    ContactsUnread: 'contacts_unread',
     DiskFull: 'disk_full',
     CallbacksStopped: 'callbacks_stopped',
     Database: 'database',

@@ -755,7 +755,7 @@ class BatchesApi:
     ) -> BatchDetailResponse:
         """Cancels a campaign.
 
-        It cannot be started again. After a 200 response, no further messages of the campaign are sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first campaign or of an automatic retry ends all automatic retries that are not created yet.  Permission of the API key: `send_message`.
+        It cannot be started again. After a 200 response, no further messages of the campaign are sent. The cancel of a first campaign or of an automatic retry also cancels all automatic retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has such a retry, or if that was cancelled before.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -836,7 +836,7 @@ class BatchesApi:
     ) -> ApiResponse[BatchDetailResponse]:
         """Cancels a campaign.
 
-        It cannot be started again. After a 200 response, no further messages of the campaign are sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first campaign or of an automatic retry ends all automatic retries that are not created yet.  Permission of the API key: `send_message`.
+        It cannot be started again. After a 200 response, no further messages of the campaign are sent. The cancel of a first campaign or of an automatic retry also cancels all automatic retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has such a retry, or if that was cancelled before.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -917,7 +917,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Cancels a campaign.
 
-        It cannot be started again. After a 200 response, no further messages of the campaign are sent. A finished campaign stays finished, and its cancel succeeds only if it or one of its retries is going to retry by itself, or was stopped from doing so. The cancel of a first campaign or of an automatic retry ends all automatic retries that are not created yet.  Permission of the API key: `send_message`.
+        It cannot be started again. After a 200 response, no further messages of the campaign are sent. The cancel of a first campaign or of an automatic retry also cancels all automatic retries, whether they are planned or have begun. The cause `auto_retry_stopped` names each one that had begun. A finished campaign stays finished, and its cancel succeeds only if it has such a retry, or if that was cancelled before.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -1988,7 +1988,7 @@ class BatchesApi:
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`")] = None,
         conversions: Annotated[Optional[StrictBool], Field(description="Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports")] = None,
         flow_answers: Annotated[Optional[StrictBool], Field(description="Whether to add the answers to a Flow behind all other columns, with a column `answer_NAME` for each field. An API key also needs `read_messages`")] = None,
         _request_timeout: Union[
@@ -2024,7 +2024,7 @@ class BatchesApi:
         :type with_attempts: bool
         :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
         :type with_retries: bool
-        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :param left_out: Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`
         :type left_out: bool
         :param conversions: Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports
         :type conversions: bool
@@ -2104,7 +2104,7 @@ class BatchesApi:
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`")] = None,
         conversions: Annotated[Optional[StrictBool], Field(description="Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports")] = None,
         flow_answers: Annotated[Optional[StrictBool], Field(description="Whether to add the answers to a Flow behind all other columns, with a column `answer_NAME` for each field. An API key also needs `read_messages`")] = None,
         _request_timeout: Union[
@@ -2140,7 +2140,7 @@ class BatchesApi:
         :type with_attempts: bool
         :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
         :type with_retries: bool
-        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :param left_out: Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`
         :type left_out: bool
         :param conversions: Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports
         :type conversions: bool
@@ -2220,7 +2220,7 @@ class BatchesApi:
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         with_retries: Annotated[Optional[StrictBool], Field(description="Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups")] = None,
-        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`")] = None,
+        left_out: Annotated[Optional[StrictBool], Field(description="Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`")] = None,
         conversions: Annotated[Optional[StrictBool], Field(description="Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports")] = None,
         flow_answers: Annotated[Optional[StrictBool], Field(description="Whether to add the answers to a Flow behind all other columns, with a column `answer_NAME` for each field. An API key also needs `read_messages`")] = None,
         _request_timeout: Union[
@@ -2256,7 +2256,7 @@ class BatchesApi:
         :type with_attempts: bool
         :param with_retries: Whether to report on the whole campaign, as `GET /overview/batches/{id}` counts it: with its retries, and without follow-ups
         :type with_retries: bool
-        :param left_out: Whether to add the rows that were left out, with the error `duplicate`, `excluded` or `opted_out`
+        :param left_out: Whether to add every row that was left out, with the error `duplicate`, `excluded`, `not_in_filter`, `no_consent`, `never_asked` or `opted_out`. Each line of the list is then either here or in `refused.csv`
         :type left_out: bool
         :param conversions: Whether to add the columns `clicked`, `converted`, `attributed_by`, `revenue` and `revenue_currency`, which your site reports
         :type conversions: bool
@@ -5039,309 +5039,6 @@ class BatchesApi:
 
 
     @validate_call
-    def renew_batch(
-        self,
-        id: Annotated[int, Field(strict=True, ge=0, description="The id of the campaign")],
-        *,
-        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
-        _request_timeout: Union[
-            None,
-            Annotated[StrictFloat, Field(gt=0)],
-            Tuple[
-                Annotated[StrictFloat, Field(gt=0)],
-                Annotated[StrictFloat, Field(gt=0)]
-            ]
-        ] = None,
-        _request_auth: Optional[Dict[StrictStr, Any]] = None,
-        _content_type: Optional[StrictStr] = None,
-        _headers: Optional[Dict[StrictStr, Any]] = None,
-        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-    ) -> BatchDetailResponse:
-        """Gives a campaign the current values of its contacts.
-
-        A campaign does this by itself at its start, so you need this route only to see the new values earlier. A new campaign with the same people takes its place. If the campaign was paused with the rule `values_changed`, the new one starts. A draft keeps its start time.  Permission of the API key: `send_message`.
-
-        :param id: The id of the campaign (required)
-        :type id: int
-        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
-        :type idempotency_key: str
-        :param _request_timeout: timeout setting for this request. If one
-                                 number provided, it will be total request
-                                 timeout. It can also be a pair (tuple) of
-                                 (connection, read) timeouts.
-        :type _request_timeout: int, tuple(int, int), optional
-        :param _request_auth: set to override the auth_settings for an a single
-                              request; this effectively ignores the
-                              authentication in the spec for a single request.
-        :type _request_auth: dict, optional
-        :param _content_type: force content-type for the request.
-        :type _content_type: str, Optional
-        :param _headers: set to override the headers for a single
-                         request; this effectively ignores the headers
-                         in the spec for a single request.
-        :type _headers: dict, optional
-        :param _host_index: set to override the host_index for a single
-                            request; this effectively ignores the host_index
-                            in the spec for a single request.
-        :type _host_index: int, optional
-        :return: Returns the result object.
-        """ # noqa: E501
-
-        _param = self._renew_batch_serialize(
-            id=id,
-            idempotency_key=idempotency_key,
-            _request_auth=_request_auth,
-            _content_type=_content_type,
-            _headers=_headers,
-            _host_index=_host_index
-        )
-
-        _response_types_map: Dict[str, Optional[str]] = {
-            '201': "BatchDetailResponse",
-            '400': "Failure",
-            '401': "Failure",
-            '403': "Failure",
-            '404': "Failure",
-            '409': "Failure",
-            '422': "Failure",
-            '429': "Failure",
-            '503': "Failure",
-        }
-        response_data = self.api_client.call_api(
-            *_param,
-            _request_timeout=_request_timeout
-        )
-        response_data.read()
-        return self.api_client.response_deserialize(
-            response_data=response_data,
-            response_types_map=_response_types_map,
-        ).data
-
-
-    @validate_call
-    def renew_batch_with_http_info(
-        self,
-        id: Annotated[int, Field(strict=True, ge=0, description="The id of the campaign")],
-        *,
-        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
-        _request_timeout: Union[
-            None,
-            Annotated[StrictFloat, Field(gt=0)],
-            Tuple[
-                Annotated[StrictFloat, Field(gt=0)],
-                Annotated[StrictFloat, Field(gt=0)]
-            ]
-        ] = None,
-        _request_auth: Optional[Dict[StrictStr, Any]] = None,
-        _content_type: Optional[StrictStr] = None,
-        _headers: Optional[Dict[StrictStr, Any]] = None,
-        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-    ) -> ApiResponse[BatchDetailResponse]:
-        """Gives a campaign the current values of its contacts.
-
-        A campaign does this by itself at its start, so you need this route only to see the new values earlier. A new campaign with the same people takes its place. If the campaign was paused with the rule `values_changed`, the new one starts. A draft keeps its start time.  Permission of the API key: `send_message`.
-
-        :param id: The id of the campaign (required)
-        :type id: int
-        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
-        :type idempotency_key: str
-        :param _request_timeout: timeout setting for this request. If one
-                                 number provided, it will be total request
-                                 timeout. It can also be a pair (tuple) of
-                                 (connection, read) timeouts.
-        :type _request_timeout: int, tuple(int, int), optional
-        :param _request_auth: set to override the auth_settings for an a single
-                              request; this effectively ignores the
-                              authentication in the spec for a single request.
-        :type _request_auth: dict, optional
-        :param _content_type: force content-type for the request.
-        :type _content_type: str, Optional
-        :param _headers: set to override the headers for a single
-                         request; this effectively ignores the headers
-                         in the spec for a single request.
-        :type _headers: dict, optional
-        :param _host_index: set to override the host_index for a single
-                            request; this effectively ignores the host_index
-                            in the spec for a single request.
-        :type _host_index: int, optional
-        :return: Returns the result object.
-        """ # noqa: E501
-
-        _param = self._renew_batch_serialize(
-            id=id,
-            idempotency_key=idempotency_key,
-            _request_auth=_request_auth,
-            _content_type=_content_type,
-            _headers=_headers,
-            _host_index=_host_index
-        )
-
-        _response_types_map: Dict[str, Optional[str]] = {
-            '201': "BatchDetailResponse",
-            '400': "Failure",
-            '401': "Failure",
-            '403': "Failure",
-            '404': "Failure",
-            '409': "Failure",
-            '422': "Failure",
-            '429': "Failure",
-            '503': "Failure",
-        }
-        response_data = self.api_client.call_api(
-            *_param,
-            _request_timeout=_request_timeout
-        )
-        response_data.read()
-        return self.api_client.response_deserialize(
-            response_data=response_data,
-            response_types_map=_response_types_map,
-        )
-
-
-    @validate_call
-    def renew_batch_without_preload_content(
-        self,
-        id: Annotated[int, Field(strict=True, ge=0, description="The id of the campaign")],
-        *,
-        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
-        _request_timeout: Union[
-            None,
-            Annotated[StrictFloat, Field(gt=0)],
-            Tuple[
-                Annotated[StrictFloat, Field(gt=0)],
-                Annotated[StrictFloat, Field(gt=0)]
-            ]
-        ] = None,
-        _request_auth: Optional[Dict[StrictStr, Any]] = None,
-        _content_type: Optional[StrictStr] = None,
-        _headers: Optional[Dict[StrictStr, Any]] = None,
-        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
-    ) -> RESTResponseType:
-        """Gives a campaign the current values of its contacts.
-
-        A campaign does this by itself at its start, so you need this route only to see the new values earlier. A new campaign with the same people takes its place. If the campaign was paused with the rule `values_changed`, the new one starts. A draft keeps its start time.  Permission of the API key: `send_message`.
-
-        :param id: The id of the campaign (required)
-        :type id: int
-        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
-        :type idempotency_key: str
-        :param _request_timeout: timeout setting for this request. If one
-                                 number provided, it will be total request
-                                 timeout. It can also be a pair (tuple) of
-                                 (connection, read) timeouts.
-        :type _request_timeout: int, tuple(int, int), optional
-        :param _request_auth: set to override the auth_settings for an a single
-                              request; this effectively ignores the
-                              authentication in the spec for a single request.
-        :type _request_auth: dict, optional
-        :param _content_type: force content-type for the request.
-        :type _content_type: str, Optional
-        :param _headers: set to override the headers for a single
-                         request; this effectively ignores the headers
-                         in the spec for a single request.
-        :type _headers: dict, optional
-        :param _host_index: set to override the host_index for a single
-                            request; this effectively ignores the host_index
-                            in the spec for a single request.
-        :type _host_index: int, optional
-        :return: Returns the result object.
-        """ # noqa: E501
-
-        _param = self._renew_batch_serialize(
-            id=id,
-            idempotency_key=idempotency_key,
-            _request_auth=_request_auth,
-            _content_type=_content_type,
-            _headers=_headers,
-            _host_index=_host_index
-        )
-
-        _response_types_map: Dict[str, Optional[str]] = {
-            '201': "BatchDetailResponse",
-            '400': "Failure",
-            '401': "Failure",
-            '403': "Failure",
-            '404': "Failure",
-            '409': "Failure",
-            '422': "Failure",
-            '429': "Failure",
-            '503': "Failure",
-        }
-        response_data = self.api_client.call_api(
-            *_param,
-            _request_timeout=_request_timeout
-        )
-        return response_data.response
-
-
-    def _renew_batch_serialize(
-        self,
-        id,
-        idempotency_key,
-        _request_auth,
-        _content_type,
-        _headers,
-        _host_index,
-    ) -> RequestSerialized:
-
-        _host = None
-
-        _collection_formats: Dict[str, str] = {
-        }
-
-        _path_params: Dict[str, str] = {}
-        _query_params: List[Tuple[str, str]] = []
-        _header_params: Dict[str, Any] = self.api_client._merge_headers(_headers)
-        _form_params: List[Tuple[str, str]] = []
-        _files: Dict[
-            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
-        ] = {}
-        _body_params: Optional[bytes] = None
-
-        # process the path parameters
-        if id is not None:
-            _path_params['id'] = id
-        # process the query parameters
-        # process the header parameters
-        if idempotency_key is not None:
-            self.api_client._set_header(_header_params, 'Idempotency-Key', idempotency_key)
-        # process the form parameters
-        # process the body parameter
-
-
-        # set the HTTP header `Accept`
-        if not any(key.lower() == 'accept' for key in _header_params):
-            _header_params['Accept'] = self.api_client.select_header_accept(
-                [
-                    'application/json'
-                ]
-            )
-
-
-        # authentication setting
-        _auth_settings: List[str] = [
-            'api_key'
-        ]
-
-        return self.api_client.param_serialize(
-            method='POST',
-            resource_path='/batches/{id}/renew',
-            path_params=_path_params,
-            query_params=_query_params,
-            header_params=_header_params,
-            body=_body_params,
-            post_params=_form_params,
-            files=_files,
-            auth_settings=_auth_settings,
-            collection_formats=_collection_formats,
-            _host=_host,
-            _request_auth=_request_auth
-        )
-
-
-
-
-    @validate_call
     def replace_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the campaign")],
@@ -7308,7 +7005,7 @@ class BatchesApi:
     ) -> TestMessageListResponse:
         """Sends the message of one row to up to five people.
 
-        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures.  Permission of the API key: `send_message`.
+        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures. The row of a contact has the current values, unless `audience_mode` is `fixed`.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -7395,7 +7092,7 @@ class BatchesApi:
     ) -> ApiResponse[TestMessageListResponse]:
         """Sends the message of one row to up to five people.
 
-        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures.  Permission of the API key: `send_message`.
+        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures. The row of a contact has the current values, unless `audience_mode` is `fixed`.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int
@@ -7482,7 +7179,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Sends the message of one row to up to five people.
 
-        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures.  Permission of the API key: `send_message`.
+        These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the campaign, and are not in its figures. The row of a contact has the current values, unless `audience_mode` is `fixed`.  Permission of the API key: `send_message`.
 
         :param id: The id of the campaign (required)
         :type id: int

@@ -654,6 +654,7 @@ class PeopleApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Messages on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         by_sending: Annotated[Optional[StrictBool], Field(description="Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty")] = None,
+        batch_id: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -681,6 +682,8 @@ class PeopleApi:
         :type cursor: str
         :param by_sending: Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty
         :type by_sending: bool
+        :param batch_id: Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`
+        :type batch_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -709,6 +712,7 @@ class PeopleApi:
             per_page=per_page,
             cursor=cursor,
             by_sending=by_sending,
+            batch_id=batch_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -746,6 +750,7 @@ class PeopleApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Messages on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         by_sending: Annotated[Optional[StrictBool], Field(description="Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty")] = None,
+        batch_id: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -773,6 +778,8 @@ class PeopleApi:
         :type cursor: str
         :param by_sending: Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty
         :type by_sending: bool
+        :param batch_id: Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`
+        :type batch_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -801,6 +808,7 @@ class PeopleApi:
             per_page=per_page,
             cursor=cursor,
             by_sending=by_sending,
+            batch_id=batch_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -838,6 +846,7 @@ class PeopleApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Messages on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         by_sending: Annotated[Optional[StrictBool], Field(description="Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty")] = None,
+        batch_id: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -865,6 +874,8 @@ class PeopleApi:
         :type cursor: str
         :param by_sending: Orders messages by the time of sending, and leaves out the rows of campaigns that never started. A page may then be short or empty
         :type by_sending: bool
+        :param batch_id: Adds `batch`, which says why this campaign leaves the person out. An API key also needs `manage_contacts`
+        :type batch_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -893,6 +904,7 @@ class PeopleApi:
             per_page=per_page,
             cursor=cursor,
             by_sending=by_sending,
+            batch_id=batch_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -924,6 +936,7 @@ class PeopleApi:
         per_page,
         cursor,
         by_sending,
+        batch_id,
         _request_auth,
         _content_type,
         _headers,
@@ -963,6 +976,10 @@ class PeopleApi:
         if by_sending is not None:
             
             _query_params.append(('by_sending', by_sending))
+            
+        if batch_id is not None:
+            
+            _query_params.append(('batch_id', batch_id))
             
         # process the header parameters
         # process the form parameters

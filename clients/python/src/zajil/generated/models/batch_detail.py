@@ -49,8 +49,8 @@ class BatchDetail(BaseModel):
     A campaign with its progress.
     """ # noqa: E501
     audience: Optional[Exclusion] = Field(default=None, description="The groups and campaigns that it has taken as audiences.")
-    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
-    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
+    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last check of all its waiting rows began, usually at the start or at a resume. A pause clears it. Each row is also judged at its turn.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values of its contacts.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the campaign.")
     copy_: Optional[BatchCopy] = Field(default=None, validation_alias=AliasChoices("copy", "copy_"), serialization_alias="copy", description="Set while Zajil copies its rows, and if that has failed.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
@@ -79,6 +79,7 @@ class BatchDetail(BaseModel):
     replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the campaign that has taken its place, with another text, audience or exclusion.")
     retry_declined: Optional[StrictBool] = Field(default=None, description="Whether it retries the rows that Meta declines by itself.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the campaign whose rows this one sends again.")
+    running_retry_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The automatic retry that has begun and not ended. Only a first campaign shows it, and not in lists. A cancel of that campaign cancels the retry.")
     sealed: StrictBool = Field(description="Whether the campaign accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the campaign starts automatically.")
@@ -115,11 +116,12 @@ class BatchDetail(BaseModel):
     per_instance: List[InstanceStats] = Field(description="The same counts for each number that has messages.")
     rate_now: Union[StrictFloat, StrictInt] = Field(description="Messages per second that were sent lately.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
+    reminders: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of its latest 100 reminders, oldest first: the campaigns whose audience has taken its rows, and that are no attempts.")
     replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     retries: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of the campaigns that send its rows again, oldest first.")
     retry_options: Optional[List[RetryOption]] = Field(default=None, description="The retries that are possible now, and that would take at least one row.")
     retryable_unknown: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most rows that a retry with the reason `unknown` would take. They are not among `retry_options`, because their people may get the message twice.")
-    rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload. Until the campaign is sealed, a message that was renewed with the values of its contact counts as a further row.")
+    rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, has not consented, or is not in the filter.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages, without those that a later no of their person has skipped.")
@@ -128,7 +130,7 @@ class BatchDetail(BaseModel):
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each number wait for.")
     written_replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Those with a reply that is no tap, reaction or opt-out. It is an estimate where the kind of the replies was not stored.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "phase", "phase_cause", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "conversions", "copied", "copy_error", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "expiring", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "no_consent", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting", "written_replies"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "phase", "phase_cause", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "running_retry_id", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "conversions", "copied", "copy_error", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "expiring", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "no_consent", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "reminders", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting", "written_replies"]
 
     @classmethod
     def __preprocess_input_names(
@@ -436,6 +438,11 @@ class BatchDetail(BaseModel):
         if self.retry_of is None and "retry_of" in self.model_fields_set:
             _dict['retry_of'] = None
 
+        # set to None if running_retry_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.running_retry_id is None and "running_retry_id" in self.model_fields_set:
+            _dict['running_retry_id'] = None
+
         # set to None if sending_hours (nullable) is None
         # and model_fields_set contains the field
         if self.sending_hours is None and "sending_hours" in self.model_fields_set:
@@ -562,6 +569,7 @@ class BatchDetail(BaseModel):
             "replaced_by": obj.get("replaced_by"),
             "retry_declined": obj.get("retry_declined"),
             "retry_of": obj.get("retry_of"),
+            "running_retry_id": obj.get("running_retry_id"),
             "sealed": obj.get("sealed"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
@@ -598,6 +606,7 @@ class BatchDetail(BaseModel):
             "per_instance": [InstanceStats.from_dict(_item) for _item in obj["per_instance"]] if obj.get("per_instance") is not None else None,
             "rate_now": obj.get("rate_now"),
             "refused": obj.get("refused"),
+            "reminders": obj.get("reminders"),
             "replies": obj.get("replies"),
             "retries": obj.get("retries"),
             "retry_options": [RetryOption.from_dict(_item) for _item in obj["retry_options"]] if obj.get("retry_options") is not None else None,

@@ -33,7 +33,7 @@ class BatchInput(BaseModel):
     """ # noqa: E501
     account_rules: Optional[StrictBool] = Field(default=None, description="Whether rules that are left out come from the account. Default: true.")
     audience: Optional[Audience] = Field(default=None, description="All recipients of the campaign. Zajil copies them in the background, and then seals the campaign. It needs the permission `manage_contacts`.")
-    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked` (default) skips people who have left the audience or are now excluded. `growing` also adds those who join its groups before the start. `fixed` does neither.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked` (default) sends the current values of contacts, and skips people who have left the audience or are excluded when their turn comes. `growing` also adds those who join its groups before the start. `fixed` sends the rows as they were copied.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the campaign.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every number must have it.")
     content: Optional[StrictStr] = Field(default=None, description="Default text for rows that have no `content` of their own.")

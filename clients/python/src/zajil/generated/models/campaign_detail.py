@@ -22,13 +22,15 @@ class CampaignDetail(BaseModel):
     A campaign together with its retries.
     """ # noqa: E501
     batch: BatchDetail = Field(description="The first campaign, in whose figures each row has its best outcome among the started retries. Unless `is_merged`, it is the campaign that you asked for, with its own figures.")
+    edited_in: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="If `batch` has not begun: id of the draft in which a user of the console is editing it.")
     first_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the first campaign.")
+    follow_ups: Optional[List[CountedBatch]] = Field(default=None, description="The latest 20 reminders and follow-ups of `batch`, each with its retries, oldest first.")
     is_merged: StrictBool = Field(description="`false` without retries, and above 100,000 rows.")
     is_simulated: StrictBool = Field(description="Whether all numbers of `batch` are simulated.")
     open_retry_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a retry that has not ended: a running one, or else a paused one or a draft.")
     retries: List[CountedBatch] = Field(description="The latest 20 retries with their own figures, oldest first.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch", "first_id", "is_merged", "is_simulated", "open_retry_id", "retries"]
+    __properties: ClassVar[List[str]] = ["batch", "edited_in", "first_id", "follow_ups", "is_merged", "is_simulated", "open_retry_id", "retries"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -75,6 +77,12 @@ class CampaignDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of batch
         if self.batch:
             _dict['batch'] = self.batch.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in follow_ups (list)
+        _items = []
+        if self.follow_ups:
+            for _item_follow_ups in self.follow_ups:
+                _items.append(_item_follow_ups.to_dict() if _item_follow_ups is not None else None)
+            _dict['follow_ups'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in retries (list)
         _items = []
         if self.retries:
@@ -85,6 +93,11 @@ class CampaignDetail(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if edited_in (nullable) is None
+        # and model_fields_set contains the field
+        if self.edited_in is None and "edited_in" in self.model_fields_set:
+            _dict['edited_in'] = None
 
         # set to None if open_retry_id (nullable) is None
         # and model_fields_set contains the field
@@ -104,7 +117,9 @@ class CampaignDetail(BaseModel):
 
         _obj = cls.model_validate({
             "batch": BatchDetail.from_dict(obj["batch"]) if obj.get("batch") is not None else None,
+            "edited_in": obj.get("edited_in"),
             "first_id": obj.get("first_id"),
+            "follow_ups": [CountedBatch.from_dict(_item) for _item in obj["follow_ups"]] if obj.get("follow_ups") is not None else None,
             "is_merged": obj.get("is_merged"),
             "is_simulated": obj.get("is_simulated"),
             "open_retry_id": obj.get("open_retry_id"),

@@ -39,8 +39,8 @@ class CountedBatch(BaseModel):
     A campaign with the counts of its messages.
     """ # noqa: E501
     audience: Optional[Exclusion] = Field(default=None, description="The groups and campaigns that it has taken as audiences.")
-    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
-    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
+    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last check of all its waiting rows began, usually at the start or at a resume. A pause clears it. Each row is also judged at its turn.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience, its exclusions and the values of its contacts.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the campaign.")
     copy_: Optional[BatchCopy] = Field(default=None, validation_alias=AliasChoices("copy", "copy_"), serialization_alias="copy", description="Set while Zajil copies its rows, and if that has failed.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
@@ -69,6 +69,7 @@ class CountedBatch(BaseModel):
     replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the campaign that has taken its place, with another text, audience or exclusion.")
     retry_declined: Optional[StrictBool] = Field(default=None, description="Whether it retries the rows that Meta declines by itself.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the campaign whose rows this one sends again.")
+    running_retry_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The automatic retry that has begun and not ended. Only a first campaign shows it, and not in lists. A cancel of that campaign cancels the retry.")
     sealed: StrictBool = Field(description="Whether the campaign accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the campaign starts automatically.")
@@ -87,7 +88,7 @@ class CountedBatch(BaseModel):
     replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "phase", "phase_cause", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "by_status", "cost", "is_simulated", "open_retry", "opt_outs", "pause", "replies", "skipped"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "copy", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "phase", "phase_cause", "planned_retry", "rate", "recipient_column", "replaced_by", "retry_declined", "retry_of", "running_retry_id", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "by_status", "cost", "is_simulated", "open_retry", "opt_outs", "pause", "replies", "skipped"]
 
     @classmethod
     def __preprocess_input_names(
@@ -335,6 +336,11 @@ class CountedBatch(BaseModel):
         if self.retry_of is None and "retry_of" in self.model_fields_set:
             _dict['retry_of'] = None
 
+        # set to None if running_retry_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.running_retry_id is None and "running_retry_id" in self.model_fields_set:
+            _dict['running_retry_id'] = None
+
         # set to None if sending_hours (nullable) is None
         # and model_fields_set contains the field
         if self.sending_hours is None and "sending_hours" in self.model_fields_set:
@@ -431,6 +437,7 @@ class CountedBatch(BaseModel):
             "replaced_by": obj.get("replaced_by"),
             "retry_declined": obj.get("retry_declined"),
             "retry_of": obj.get("retry_of"),
+            "running_retry_id": obj.get("running_retry_id"),
             "sealed": obj.get("sealed"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),

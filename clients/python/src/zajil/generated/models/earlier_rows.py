@@ -19,7 +19,7 @@ class EarlierRows(BaseModel):
     """
     Rows of an earlier campaign.
     """ # noqa: E501
-    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has sent them, or is going to. In an exclusion: whether everybody who is not excluded gets the same message again. Some people then get both messages. Default: false.")
+    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has sent them, or is going to. In a reminder: whether people get the message even if another reminder of the campaign has sent it to them in the last 24 hours. In an exclusion: whether everybody who is not excluded gets the same message again. Some people then get both messages. Default: false.")
     batch_id: StrictInt = Field(description="Id of the campaign.")
     button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the one that was tapped last. Default: any button.")
     outcome: RowOutcome = Field(description="`all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `clicked`, `converted`, `cancelled`, `failed` or `expired`. With one of the last three, the new campaign is another attempt of the earlier one.")

@@ -20,7 +20,7 @@ class ExcludedRows(BaseModel):
     """
     Rows of an earlier campaign in such an audience.
     """ # noqa: E501
-    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has them.")
+    again: Optional[StrictBool] = Field(default=None, description="Whether people get the message even if another attempt or reminder sends it to them.")
     batch_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the campaign.")
     button: Optional[StrictStr] = Field(default=None, description="With `tapped` or `last_tapped`: the label of the button.")
     outcome: RowOutcome = Field(description="Which of its rows.")

@@ -11,6 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.instance_name import InstanceName
+from zajil.generated.models.person_in_batch import PersonInBatch
 from zajil.generated.models.person_message import PersonMessage
 from zajil.generated.models.possible_opt_out import PossibleOptOut
 from zajil.generated.models.reply_window import ReplyWindow
@@ -24,6 +25,7 @@ class PersonDetail(BaseModel):
     A person, under all their addresses.
     """ # noqa: E501
     addresses: List[StrictStr] = Field(description="The address that you asked for, then the phone numbers and user ids that WhatsApp has reported together with it.")
+    batch: Optional[PersonInBatch] = Field(default=None, description="Only with `batch_id`.")
     capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now, on any of its numbers.")
     capped_by_simulation: Optional[StrictBool] = Field(default=None, description="Whether only simulated numbers would skip it, because only they count simulated messages.")
     group_ids: Optional[List[StrictInt]] = Field(default=None, description="Groups of their contact. An API key gets them only with `manage_contacts`.")
@@ -36,7 +38,7 @@ class PersonDetail(BaseModel):
     windows: List[ReplyWindow] = Field(description="The numbers that may send the person free-form messages now, because the person wrote lately.")
     written_to: Optional[List[InstanceName]] = Field(default=None, description="Numbers that got one of the person's last 50 messages, the latest first. Deleted numbers are left out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "capped", "capped_by_simulation", "group_ids", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
+    __properties: ClassVar[List[str]] = ["addresses", "batch", "capped", "capped_by_simulation", "group_ids", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -80,6 +82,9 @@ class PersonDetail(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of batch
+        if self.batch:
+            _dict['batch'] = self.batch.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in messages (list)
         _items = []
         if self.messages:
@@ -111,6 +116,11 @@ class PersonDetail(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if batch (nullable) is None
+        # and model_fields_set contains the field
+        if self.batch is None and "batch" in self.model_fields_set:
+            _dict['batch'] = None
 
         # set to None if moved_to (nullable) is None
         # and model_fields_set contains the field
@@ -145,6 +155,7 @@ class PersonDetail(BaseModel):
 
         _obj = cls.model_validate({
             "addresses": obj.get("addresses"),
+            "batch": PersonInBatch.from_dict(obj["batch"]) if obj.get("batch") is not None else None,
             "capped": obj.get("capped"),
             "capped_by_simulation": obj.get("capped_by_simulation"),
             "group_ids": obj.get("group_ids"),

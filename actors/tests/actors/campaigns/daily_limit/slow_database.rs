@@ -212,6 +212,8 @@ fn campaign_to_contacts_reaches_the_rate_of_its_number() {
             let campaign = Campaign::start_with(1, 80.0, audience, BatchRules::default()).await;
             if is_slow {
                 campaign.slow_down();
+                // Slower claims limit any fast number, which may have only so many open ones.
+                campaign.faults.delay_claims(RESPONSE_TIME);
             }
             seconds(warm_up).await;
 

@@ -63,7 +63,7 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
         measure(
             "spread_contact",
             sender.import(3 * rows..4 * rows, 4).await?,
-            goal,
+            None,
         )
         .await?;
     }

@@ -6,7 +6,7 @@
 //! here. Messages and the change feed are no rows: the store keeps them in its logs, and deletes
 //! them in [`apply_retention`](zajil_storage::Store::apply_retention).
 
-use zajil_actors_records::changed_texts::CHANGED_TEXTS;
+use zajil_actors_records::changed_texts;
 use zajil_storage::Table;
 use zajil_storage::transfer::META_ROWS;
 
@@ -131,7 +131,7 @@ const RECORDS: &[(Declaration, Owner)] = &[
     (holders::HOLDERS.declaration, MessageInSort),
     (holders::REMINDED.declaration, MessageInSort),
     (batch::rows::cells::PIECES.declaration, InPartition),
-    (CHANGED_TEXTS.declaration, InPartition),
+    (changed_texts::CHANGED_TEXTS.declaration, InPartition),
     (batch::rows::receipts::RECEIPTS.declaration, InPartition),
     (batch::definition::store::ACCOUNTS.declaration, InValue),
     (batch::definition::store::PARTS.declaration, InPartition),

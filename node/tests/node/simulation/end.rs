@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::RngExt as _;
+use zajil_model::batch::turn::brake::BRAKE_PATIENCE;
 use zajil_model::id::BatchId;
 use zajil_model::message::lifecycle::Status;
 use zajil_model::message::refusal::Reason;
@@ -85,6 +86,11 @@ impl World {
     fn finish(&mut self, batch: &serde_json::Value) {
         let id = text(&batch["id"]);
         let choices = &mut Choices::from([("batch", id.clone())]);
+        let waits = self.get(&format!("/batches/{id}"))["waiting"].to_string();
+        if waits.contains("recipients_missing") {
+            // Nobody fills the group again, so the campaign has to end this wait by itself.
+            self.wait(BRAKE_PATIENCE + 10 * SECOND);
+        }
         // Only the operator knows that no more rows follow.
         if !self.follow_advice(&id)
             && batch["sealed"] == false

@@ -163,20 +163,20 @@ fn crash_at_any_moment_leaves_each_person_one_text() {
 
 #[tokio::test(start_paused = true)]
 async fn failed_append_loses_no_changed_text() {
-    for is_stored in [false, true] {
+    for (refused, uncertain) in [(5, 0), (0, 5)] {
         let shop = Shop::open(false, 1).await;
-        let id = shop.reminder(|_| {}).await;
-        shop.set(0, &[("Due", "50")]).await;
         shop.nodes
             .whatsapp()
             .set_script(json!({ "idempotent": false }));
-        shop.faults.refuse_outcomes(usize::from(!is_stored));
-        shop.faults.fail_durable_claims(usize::from(is_stored));
+        let id = shop.reminder(|_| {}).await;
+        shop.set(0, &[("Due", "50")]).await;
+        shop.faults.refuse_outcomes(refused);
+        shop.faults.fail_durable_claims(uncertain);
 
         shop.command(id, BatchCommand::Start).await;
 
         assert_eq!(shop.sent(id).await, amounts([50]));
-        assert!(shop.faults.claims() > 1);
+        assert!(shop.faults.attempts().len() > 1, "{refused}");
     }
 }
 

@@ -109,7 +109,10 @@ async fn emptied_group_pauses_its_batch_once() {
         for person in [1, 2] {
             change_group(&server, CLUB, "remove", person).await;
         }
-        assert_eq!(fates(&server, id).await, ["01 pending", "02 pending"]);
+        assert_eq!(
+            fates_after_brake(&server, id).await,
+            ["01 pending", "02 pending"]
+        );
         assert_eq!(shown(&server, id).await["pause"]["rule"], "audience_gone");
 
         if returns {

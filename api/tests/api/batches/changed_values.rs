@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use zajil_model::id::BatchId;
 
 use crate::batches::audience_checks::{
-    BUYERS, CLUB, SOON, change_group, contact_path, fates, number, post, shown,
+    BUYERS, CLUB, SOON, change_group, contact_path, fates, fates_after_brake, number, post, shown,
 };
 use crate::batches::audience_waits::opens_soon;
 use crate::batches::audiences::{cancel_and_retry, create, messages, rows_of};
@@ -213,8 +213,8 @@ async fn mostly_invalid_rows_pause_the_campaign_once() {
 #[tokio::test(start_paused = true)]
 async fn campaign_that_paused_itself_says_what_is_at_stake() {
     let (server, id) = with_reminder(json!({ "end_at": "2027-01-15T12:00:00Z" })).await;
-    owe(&server, ["", "", "300"]).await;
-    fates(&server, id).await;
+    owe(&server, ["", "", ""]).await;
+    fates_after_brake(&server, id).await;
 
     let batch = shown(&server, id).await;
     assert_eq!(

@@ -8,7 +8,7 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::words::PausedBy;
 use zajil_model::message::advice::{Advice, Resend};
 use zajil_model::message::refusal::Failure;
-use zajil_model::problem::Problem;
+use zajil_model::problem::{self, Problem};
 
 use crate::instances::faults::show_faults;
 use crate::instances::waits::show_wait;
@@ -34,6 +34,7 @@ pub(crate) fn show_batch_pause(
         cause: Some(Cause::from(&why)),
         remedy: remedy
             .or_else(|| record.why_template_stops())
+            .or_else(|| record.is_paused_by_values().then(problem::start_or_resume))
             .as_ref()
             .map(Problem::to_string),
     })

@@ -125,6 +125,8 @@ class Shell:
     def __post_init__(self) -> None:
         # The second trap ends the background jobs even if this script is killed.
         self.commands.write("set -o pipefail; trap 'has_failed=1' ERR; trap 'kill -KILL 0' EXIT\n")
+        # A page without blocks would write this line only after the shell has been killed.
+        self.commands.flush()
 
     def run(self, code: str) -> Result:
         script = self.folder / "block.sh"

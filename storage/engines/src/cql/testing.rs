@@ -50,10 +50,13 @@ pub(super) struct TestKeyspace {
 impl TestKeyspace {
     /// Runs a test in the database that `ZAJIL_TEST_CQL` names. Such a test is marked as ignored.
     pub(super) fn with(test: impl AsyncFnOnce(Self)) {
+        Self::on(&Runtime::new().unwrap(), test);
+    }
+
+    pub(super) fn on(runtime: &Runtime, test: impl AsyncFnOnce(Self)) {
         #[expect(clippy::disallowed_methods, reason = "a test has no other settings")]
         let contact_point = std::env::var("ZAJIL_TEST_CQL")
             .expect("this test needs a database: run ./test cluster, or set ZAJIL_TEST_CQL");
-        let runtime = Runtime::new().unwrap();
         runtime.block_on(async {
             let clock = Arc::new(ManualClock(AtomicI64::new(1_795_392_000_000_000)));
             let name = format!("u_{:x}", random());

@@ -1,6 +1,7 @@
 //! Tests of the writer task of a group. They need a database.
 
 use futures_util::FutureExt as _;
+use tokio::runtime::Builder;
 use zajil_model::cluster::lease::shard::ShardOwner;
 use zajil_model::cluster::lease::{Incarnation, LeaseRow, NodeId};
 use zajil_model::id::{Epoch, InstanceId};
@@ -19,7 +20,9 @@ use crate::projection::testing::START;
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
 fn commit_fails_if_its_group_is_lost_meanwhile() {
-    TestKeyspace::with(async |keyspace| {
+    // Another thread could finish the write during the first poll, before the group is lost.
+    let one_thread = Builder::new_current_thread().enable_all().build().unwrap();
+    TestKeyspace::on(&one_thread, async |keyspace| {
         let (store, shard) = (keyspace.store().await, whole(0).first());
         let open = open(&store, whole(0)).await;
         // Applying this record needs no database request. Such a request would fail, and reveal

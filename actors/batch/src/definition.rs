@@ -1,4 +1,4 @@
-//! What a batch is: its creation, its stored record, and what its instances are told of it.
+//! Creates a batch, stores its record, and tells its instances of its state.
 
 pub(crate) mod create;
 pub(crate) mod notify;

@@ -1,4 +1,4 @@
-//! What a batch has sent and is going to send: its view, its forecast, its totals and its events.
+//! The results of a batch: its view, its forecast, its totals and its events.
 
 pub(crate) mod daily_limit;
 pub(crate) mod drafts;

@@ -109,7 +109,7 @@ pub(crate) async fn link(
 /// A source of a reminder, or an ancestor of that source.
 struct RemindedCampaign {
     id: BatchId,
-    /// Its [`Relatives::recent_reminders`].
+    /// The [recent reminders](Relatives::recent_reminders) of the batch.
     recent: BTreeSet<BatchId>,
     again: bool,
     /// Whether the batch is only an attempt of the reminder.

@@ -48,7 +48,7 @@ pub(crate) struct EarlierPeople {
 
 #[derive(Debug, Default)]
 struct Selected {
-    /// By [`Person::key`].
+    /// The people, each listed by their [key](Person::key).
     people: FxHashSet<u64>,
     /// Whether retention has deleted rows of the earlier batches.
     has_gaps: bool,

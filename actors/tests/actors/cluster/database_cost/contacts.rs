@@ -1,4 +1,4 @@
-//! What the question at a row's turn adds, when one number sends 80 messages a second.
+//! Counts the database requests for judging rows, when one number sends 80 messages a second.
 
 use std::sync::Arc;
 use std::time::Duration;

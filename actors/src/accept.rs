@@ -113,18 +113,19 @@ impl Acceptor {
         self.admission.is_closed()
     }
 
-    /// Keeps an erasure that is dated ahead of the clock from covering new messages.
+    /// Keeps an erasure or a move that is dated ahead of the clock from covering new messages.
     fn after_erasures(&self, mut submission: AcceptRequest) -> AcceptRequest {
         let set = self
             .instances
             .context
             .opt_outs
             .in_memory(submission.instance.account);
-        if let Some(set) = set.filter(|set| set.has_erasure_since(self.node.clock.now())) {
+        let now = self.node.clock.now();
+        if let Some(set) = set.filter(|set| set.has_erasure_since(now) || set.has_move_since(now)) {
             for message in &mut submission.messages {
                 message.origin_at = message
                     .origin_at
-                    .or_else(|| set.after_erasure(&message.recipient));
+                    .or_else(|| set.new_since(&message.recipient));
             }
         }
         submission

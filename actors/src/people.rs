@@ -3,6 +3,7 @@
 //! An erasure is stored and told to all nodes like an opt-out. From then on, it hides and stops the
 //! messages to the person. What is stored in rows is deleted afterwards.
 
+mod earlier;
 mod erase;
 mod lift;
 mod messages;

@@ -15,9 +15,10 @@ use zajil_model::message::template::{BindError, RenderError, Template};
 use zajil_model::message::{
     DEFAULT_TTL_SECONDS, ExtraFields, Lane, Message, OnAmbiguous, Payload, Purpose, limits,
 };
+use zajil_model::opt_outs::suppression::Obstacle;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Country;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use crate::auth::Caller;
@@ -106,7 +107,7 @@ pub(crate) async fn find_instance(
 }
 
 /// Finds the address of a recipient, and the contact if it is named by its id. Reports an error if
-/// the contact is unknown.
+/// the contact is unknown, or its person has left the phone number.
 pub(crate) async fn find_address(
     caller: &Caller,
     target: Option<RecipientRef>,
@@ -117,8 +118,17 @@ pub(crate) async fn find_address(
         Some(RecipientRef::Address(address)) => Ok((Some(address), None)),
         Some(RecipientRef::Contact(id)) => {
             let contact = caller.contacts().get(caller.account, id).await?;
-            if contact.is_none() {
-                report.add_error("contact_id", problem::contact_unknown());
+            let set = caller
+                .opt_outs()
+                .list()
+                .suppressions(caller.account)
+                .await?;
+            match &contact {
+                None => report.add_error("contact_id", problem::contact_unknown()),
+                Some(contact) if set.has_left(&contact.phone.into(), contact.has_phone_since()) => {
+                    report.add_error("contact_id", problem::contact_moved());
+                }
+                Some(_) => {}
             }
             let found = contact.map(|contact| (contact.phone.into(), Box::new(contact)));
             Ok(found.unzip())
@@ -150,7 +160,7 @@ impl ContactConsent {
     }
 }
 
-/// Refuses a recipient whose opt-out, or possible opt-out, covers the purpose.
+/// Refuses a recipient whose opt-out, possible opt-out or mark covers the purpose.
 pub(crate) async fn require_consent(
     api: &ApiState,
     account: AccountId,
@@ -161,12 +171,21 @@ pub(crate) async fn require_consent(
     if opt_outs.suppresses(recipient, purpose) {
         api.opt_outs().await_starts(account).await;
     }
-    if !opt_outs.suppresses(recipient, purpose) {
-        Ok(())
-    } else if opt_outs.has_opted_out(recipient, purpose) {
-        Err(problem::recipient_suppressed().into())
-    } else {
-        Err(problem::recipient_undecided().into())
+    let problem = match opt_outs.obstacle(recipient, purpose) {
+        None => return Ok(()),
+        Some(Obstacle::OptOut) => problem::recipient_suppressed(),
+        Some(Obstacle::Undecided) => problem::recipient_undecided(),
+        Some(Obstacle::Mark(_)) => problem::recipient_marked(),
+    };
+    Err(problem.into())
+}
+
+/// Returns the error for a field with a recipient who does not get a message.
+pub(crate) fn obstacle_error(obstacle: Obstacle) -> Problem {
+    match obstacle {
+        Obstacle::OptOut => problem::opted_out(),
+        Obstacle::Undecided => problem::possibly_opted_out(),
+        Obstacle::Mark(_) => problem::marked(),
     }
 }
 

@@ -22,7 +22,7 @@ mod groups;
 pub mod import;
 pub mod recount;
 
-pub use block::{Block, BlockLimits, Edit, NewIds};
+pub use block::{Block, BlockLimits, Edit, MarkPlan, NewIds};
 pub use change::{Action, Change, Done};
 pub use groups::{ContactGroup, Membership};
 
@@ -51,8 +51,8 @@ pub struct Contact {
     /// What imports have said about consent.
     #[serde(default, skip_serializing_if = "Answers::is_empty")]
     pub answers: Answers,
-    /// The stop marks in force that imports have given, each with its import. They are not judged:
-    /// they only keep a later row of the same import from taking a mark back.
+    /// The marks in force, each with the latest import that had begun when it was given. They are not
+    /// judged: they only keep that import and earlier ones from ending a mark.
     #[serde(default, skip_serializing_if = "Answers::is_empty")]
     pub imported_marks: Answers,
     /// The first of its [groups](Self::groups).
@@ -113,7 +113,8 @@ impl Contact {
         }
     }
 
-    /// An erasure of the phone number before this time does not concern the contact.
+    /// An erasure of the phone number before this time does not concern the contact, and neither
+    /// does a move away from it.
     pub fn has_phone_since(&self) -> Timestamp {
         self.renumbered_at.unwrap_or(self.created_at)
     }

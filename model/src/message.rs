@@ -202,8 +202,8 @@ pub struct Message {
     /// `None` outside of batches, and if the position is not recorded.
     #[serde(rename = "row", default, skip_serializing_if = "Option::is_none")]
     pub list_position: Option<ListPosition>,
-    /// In a copy of a row or a contact: when the original was stored. To an erased person: just after
-    /// the erasure, which may be dated ahead of the clock.
+    /// In a copy of a row or a contact: when the original was stored. To an address that was erased
+    /// or left: just after that, which may be dated ahead of the clock.
     #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
     /// In a row of an [attempt](crate::batch::attempts): the original of which it is a copy. `None`
@@ -265,8 +265,8 @@ impl Message {
         }
     }
 
-    /// Returns the time by which an erasure judges a message that was accepted at `created_at`. A
-    /// copy is as old as its original, so an erasure also covers one that is made meanwhile.
+    /// Returns the time by which an erasure or a move judges a message that was accepted at
+    /// `created_at`. A copy is as old as its original, so they also cover one that is made later.
     pub fn stored_since(&self, created_at: Timestamp) -> Timestamp {
         self.origin_at.unwrap_or(created_at)
     }

@@ -5,4 +5,5 @@ pub mod identity;
 pub mod phone;
 pub mod scrub_times;
 pub mod search;
+pub mod tenure;
 pub mod zone;

@@ -326,7 +326,6 @@ impl LocalUpload {
             channels: &self.channels,
             suppressed: &suppressed,
             excluded: &cache.excluded.people,
-            watch: &cache.watch,
         };
         if before.accepted == 0 {
             check_columns(&self.record, &rows)?;

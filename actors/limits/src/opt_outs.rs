@@ -25,6 +25,7 @@ use starts::Starts;
 
 mod announcer;
 pub mod apply;
+mod by_person;
 mod by_recipient;
 mod by_source;
 mod declared_later;
@@ -35,7 +36,9 @@ mod imported;
 mod lifts;
 mod list;
 mod load;
+pub mod marks;
 mod missing_texts;
+mod moves;
 mod pending;
 mod possible;
 mod record;

@@ -12,15 +12,15 @@ use zajil_model::opt_outs::suppression::OptOutRequest;
 use zajil_model::people::address::Address;
 use zajil_model::people::identity::AddressLink;
 use zajil_model::replies::inbound::Sender;
-use zajil_model::time::Clock;
+use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
 use lasting::JoinedRanges;
 
-mod earlier;
+pub mod earlier;
 pub mod lasting;
-pub mod moves;
+mod moves;
 pub mod passing;
 pub mod recent;
 
@@ -39,6 +39,8 @@ pub struct Links {
     pub lasting: Vec<AddressLink>,
     /// Without those that are also lasting.
     pub passing: Vec<AddressLink>,
+    /// The moves that lead to the address.
+    pub arrivals: Vec<AddressLink>,
     /// Format 2 stored these with the links.
     pub opt_ins: Vec<OptOutRequest>,
 }
@@ -209,11 +211,19 @@ impl Identity {
         Ok(())
     }
 
-    /// Deletes the links of an address. The requests that they have carried stay.
+    /// Deletes the links from and to an address. With `left_at`, deletes only the moves up to that
+    /// time, because the address may have a new owner. The requests that links have carried stay.
     #[boxed]
-    pub async fn unlink(&self, account: AccountId, address: &Address) -> Result<(), StoreError> {
-        passing::delete(&*self.store, account, address).await?;
-        lasting::delete(&*self.store, account, address).await
+    pub async fn unlink(
+        &self,
+        account: AccountId,
+        address: &Address,
+        left_at: Option<Timestamp>,
+    ) -> Result<(), StoreError> {
+        if left_at.is_none() || address.phone().is_some() {
+            passing::delete(&*self.store, account, address).await?;
+        }
+        lasting::delete(&*self.store, account, address, left_at).await
     }
 
     /// Reads nothing if there is no address to look up.

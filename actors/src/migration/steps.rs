@@ -9,6 +9,7 @@ use zajil_model::migration::Position;
 use zajil_storage::StoreError;
 
 use super::task::{Task, Work};
+use crate::contacts::earlier::marks;
 use crate::contacts::earlier::recount::ALL_RECOUNTED;
 use crate::engine::Engine;
 use crate::inbound::without_taps;
@@ -59,6 +60,9 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
             batch::attempts::earlier::list_reminders(store, account.id, now)
         })
     }),
+    Step::new(14, "holding marketing back for step 15", |task, ()| {
+        task.each_account(|store, account, _| marks::begin_wait(store, account.id))
+    }),
 ];
 
 pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
@@ -71,6 +75,12 @@ pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
         "keeping the totals of deleted messages",
         keep_totals,
     ),
+    Step::new(
+        15,
+        "finding contacts with a status such as Blocked",
+        enter_marks,
+    ),
+    Step::new(16, "finding people who have moved", convert_moves),
 ];
 
 /// `C` is what the step gets besides the store.
@@ -153,6 +163,31 @@ fn count_contacts<'a>(task: &'a Task<'a>, engine: &'a Engine) -> Work<'a> {
         let count = |done| task.count(done, ids.len(), "accounts");
         let counted = engine.contacts().recount(&ids, &count).await;
         counted.map_err(|error| StoreError::io("count contacts", error))
+    })
+}
+
+/// If an account fails, the others still get their marketing back.
+fn enter_marks<'a>(task: &'a Task<'a>, engine: &'a Engine) -> Work<'a> {
+    Box::pin(async move {
+        let (accounts, mut result) = (task.accounts().await?, Ok(()));
+        for (done, account) in accounts.iter().enumerate() {
+            let count = |read| {
+                let unit = format!("accounts, and {read} contacts of the next");
+                task.count(done, accounts.len(), &unit);
+            };
+            count(0);
+            let entered = engine.contacts().enter_earlier_marks(account.id, &count);
+            result = result.and(entered.await);
+        }
+        result.map_err(|error| StoreError::io("enter the marks of contacts", error))
+    })
+}
+
+fn convert_moves<'a>(task: &'a Task<'a>, engine: &'a Engine) -> Work<'a> {
+    Box::pin(async move {
+        let accounts = Vec::from_iter(task.accounts().await?.iter().map(|account| account.id));
+        let converted = engine.people().convert_moves(&accounts).await;
+        converted.map_err(|error| StoreError::io("find people who have moved", error))
     })
 }
 

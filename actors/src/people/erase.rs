@@ -3,6 +3,7 @@
 //! The erasure is put in force first, which needs only the store. Some later steps need the owners
 //! of shards. They delay no other step, and a [duty](super::unfinished) repeats them if they fail.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -65,6 +66,9 @@ pub struct Erasure {
     /// Whether waiting messages are still to be found and cancelled.
     #[serde(default)]
     has_waiting: bool,
+    /// Whether the person left the addresses at the time `at`, so that they may have a new owner.
+    #[serde(default)]
+    is_former: bool,
 }
 
 /// The request that waits for an erasure.
@@ -77,7 +81,8 @@ pub(super) struct Request {
 
 impl People {
     /// Erases what is stored about a person, under all their addresses: up to the time `until`, or
-    /// all of it. `source` is that of an opt-out.
+    /// all of it. The latter includes the phone numbers that they have left, up to each move.
+    /// `source` is that of an opt-out.
     ///
     /// # Errors
     /// The erasure was not recorded. Later failures are in the barrier.
@@ -89,22 +94,61 @@ impl People {
         source: &str,
         until: Option<Timestamp>,
     ) -> Result<Erased, Problem> {
+        let identity = &self.opt_outs.identity;
+        let mut present = identity.addresses_of(account, address).await?;
+        let (mut former, mut parts) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+        if until.is_none() {
+            for tenure in self.opt_outs.tenures(account, address).await? {
+                let addresses = match tenure.until {
+                    Some(at) if !present.contains(&tenure.address) => former.entry(at).or_default(),
+                    _ => &mut present,
+                };
+                if !addresses.contains(&tenure.address) {
+                    addresses.push(tenure.address);
+                }
+            }
+        }
+        // The oldest first: a repetition finds each through the next.
+        for (at, addresses) in former {
+            parts.push(
+                self.begin(account, addresses, source, Some(at), true)
+                    .await?,
+            );
+        }
+        let mut erased = self.begin(account, present, source, until, false).await?;
+        for part in parts {
+            erased.outbound += part.outbound;
+            erased.cancelled += part.cancelled;
+            erased.inbound += part.inbound;
+            erased.contacts += part.contacts;
+            erased.barrier.missing.extend(part.barrier.missing);
+        }
+        Ok(erased)
+    }
+
+    /// Stores an erasure, and runs it for the first time.
+    #[boxed]
+    async fn begin(
+        &self,
+        account: AccountId,
+        addresses: Vec<Address>,
+        source: &str,
+        until: Option<Timestamp>,
+        is_former: bool,
+    ) -> Result<Erased, Problem> {
         let set = self.opt_outs.list().suppressions(account).await?;
         let mut erasure = Erasure {
-            addresses: self
-                .opt_outs
-                .identity
-                .addresses_of(account, address)
-                .await?,
+            addresses,
             at: until.unwrap_or_else(|| self.node.clock.now()),
             source: source.to_owned(),
             has_links: true,
             begun_at: None,
             may_move: until.is_none(),
             has_waiting: true,
+            is_former,
         };
         // A carry-over cannot go on without the result.
-        let has_deadline = until.is_none() && !self.node.ownership.is_alone();
+        let has_deadline = (until.is_none() || is_former) && !self.node.ownership.is_alone();
         let request = Request {
             counts_from: erasure
                 .addresses
@@ -173,8 +217,9 @@ impl People {
         // The address that was asked for goes last: a repetition finds the others through it.
         for address in erasure.addresses.iter().rev() {
             if is_complete && erasure.has_links {
-                let unlinked = self.opt_outs.identity.unlink(account, address).await;
-                is_complete = erased.note("links", unlinked);
+                let left_at = erasure.is_former.then_some(erasure.at);
+                let unlinked = self.opt_outs.identity.unlink(account, address, left_at);
+                is_complete = erased.note("links", unlinked.await);
             }
         }
         if is_complete && erasure.has_links {
@@ -201,7 +246,7 @@ impl People {
             source: erasure.source.clone(),
             reason: None,
             // Only the address that was asked for may pass the erasure on.
-            is_copy: Some(address) != erasure.addresses.first(),
+            is_copy: erasure.is_former || Some(address) != erasure.addresses.first(),
         };
         let requests = erasure.addresses.iter().map(request).collect();
         let entered = self.opt_outs.enter(account, requests).await;

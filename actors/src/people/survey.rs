@@ -94,7 +94,10 @@ impl People {
         let (store, person) = (&*self.node.store, &erasure.addresses);
         let replies = inbound::of_person(store, (account, None), person, None, PAGE).await?;
         let contacts = self.contacts.of_person(account, person).await?;
-        let refused = self.batches.refused_since(account, person, since).await?;
+        let refused = self
+            .batches
+            .refused_since(account, person, since, &|_, _| true)
+            .await?;
         let times = replies.iter().map(|record| record.received_at);
         let times = times.chain(contacts.iter().map(|contact| contact.has_phone_since()));
         Ok(times.chain(refused.iter().map(|(_, at, _)| *at)).collect())

@@ -282,7 +282,9 @@ impl ReleasePlan {
             &message.recipient,
             message.purpose.unwrap_or(Purpose::default_for(queue)),
         );
-        if !opt_outs.suppresses(to, purpose) && !opt_outs.is_erased(to, record.stored_since()) {
+        let since = record.stored_since();
+        let is_gone = opt_outs.is_erased(to, since) || opt_outs.has_left(to, since);
+        if !opt_outs.suppresses(to, purpose) && !is_gone {
             self.waiting += 1;
             self.tally.to_send += u64::from(leaves);
             let person = to.duplicate_key().stable_hash() ^ record.chunk.account.get();

@@ -8,11 +8,13 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use zajil_actors::directory::accounts::ACCOUNTS;
 use zajil_actors::directory::stored_accounts;
+use zajil_actors::identity::lasting;
 use zajil_actors::migration;
 use zajil_actors::migration_record::RECORD;
 use zajil_actors::opt_outs::earlier::CONVERTED;
 use zajil_model::cluster::lease::EXPIRY_TIMEOUT;
 use zajil_model::migration::{MigrationRecord, Stage};
+use zajil_model::people::identity::AddressLink;
 use zajil_storage::{RowWrite, Store};
 
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
@@ -86,6 +88,37 @@ async fn old_data_ends_with_the_record_of_a_new_store() {
     assert_eq!(converted_accounts(&world).await, 3);
     assert_eq!(record(&*world.store).await, record(&*new).await);
     assert_eq!(start(&world.store, &world).await, [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn moves_of_an_earlier_version_count() {
+    const DAY: Duration = Duration::from_hours(24);
+    let (_, world) = old_data(1).await;
+    let (account, moved_at) = (world.account, world.clock.now() - 30 * DAY);
+    let phone = |last: u8| format!("+96650000000{last}").parse().unwrap();
+    // The second person has come back.
+    for (from, to, days) in [(1, 7, 0), (2, 8, 0), (8, 2, 1)] {
+        let link = AddressLink {
+            from: phone(from),
+            to: phone(to),
+            moved_at: Some(moved_at + days * DAY),
+        };
+        let mut rows = lasting::rows_of(account, &[link]);
+        rows.truncate(1);
+        world.store.write(rows).await.unwrap();
+    }
+
+    start(&world.store, &world).await;
+    migration::while_serving(&world.engine, world.engine.duties());
+    sleep(SECOND).await;
+
+    let opt_outs = world.engine.opt_outs();
+    let set = opt_outs.list().suppressions(account).await.unwrap();
+    let left_at = [1, 2, 7].map(|last| set.consent(&phone(last)).left_at());
+    assert_eq!(left_at, [Some(moved_at + 7 * DAY), None, None]);
+    let tenures = opt_outs.tenures(account, &phone(7)).await.unwrap();
+    let tenures = Vec::from_iter(tenures.into_iter().map(|own| (own.address, own.until)));
+    assert_eq!(tenures, [(phone(7), None), (phone(1), left_at[0])]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -56,6 +56,16 @@ pub(super) fn of_content(error: ApiError) -> ApiError {
     error
 }
 
+/// Meta's clients take the code of an opt-out for the person's own word, which a mark is not.
+pub(super) fn of_mark(error: ApiError) -> ApiError {
+    match error {
+        ApiError::Refused(problem) if problem == problem::recipient_marked() => {
+            ApiError::Meta(UNDELIVERABLE, problem)
+        }
+        other => other,
+    }
+}
+
 /// Returns the error with which Meta refuses messages during a hold.
 pub(super) fn of_hold(failure: Failure, remedy: Problem) -> ApiError {
     let problem = problem::followed_by(failure.reason.message(), remedy);
@@ -134,6 +144,7 @@ pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
         | Reason::NotInFilter
         | Reason::InvalidValues
         | Reason::NewerMarketing
+        | Reason::RecipientMoved
         | Reason::Excluded
         | Reason::OutcomeChanged => UNDELIVERABLE,
         Reason::InvalidContent | Reason::TemplateEdited => INVALID_PARAMETER,

@@ -11,17 +11,18 @@ use serde_json::{Value, json};
 use zajil_actors::batch::Cells;
 use zajil_actors::engine::{ListFilter, ListRequest};
 use zajil_actors::inbound::{self, changes, status_bodies};
-use zajil_contract::causes::Cause;
 use zajil_contract::people::{ExportPerson, PersonExport, PersonRequest, PersonRow};
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::RequestKind;
+use zajil_contract::words::{OptOutScope, RequestKind};
+use zajil_model::contacts::column::consent::Answers;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::message::login_codes::HIDDEN_CODE;
 use zajil_model::opt_outs::suppression::{OptOutRequest, Wish};
 use zajil_model::people::address::Address;
-use zajil_model::problem;
+use zajil_model::people::tenure::Tenure;
 use zajil_model::reports::download_name::download_name;
+use zajil_model::time::Timestamp;
 
 use super::{named_person, shared_callbacks};
 use crate::call::request_url::RequestUrl;
@@ -44,8 +45,10 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         call.account,
         named_person(call, &call.id, call.query.country).await?,
     );
+    let tenures = call.opt_outs().tenures(account, &address).await?;
     let export = Arc::new(Export {
-        addresses: call.identity().addresses_of(account, &address).await?,
+        addresses: addresses_of(tenures.iter()),
+        tenures,
         instances: instances_with_deleted(call).await?,
         api: call.api.clone(),
         account,
@@ -54,11 +57,10 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         exported: Mutex::default(),
     });
     let fields = json!(export.without_messages().await?).to_string();
-    let warnings = export.warnings().await?;
     call.changed(address.masked(), None);
     let text = |text: &str| stream::iter([Ok(Bytes::from(text.to_owned()))]);
     let begin = format!(
-        r#"{{"success":true,{warnings}"data":{},"inbound":["#,
+        r#"{{"success":true,"data":{},"inbound":["#,
         &fields[..fields.len() - 1]
     );
     let recipients = export.addresses.iter().cloned().map(Some).collect();
@@ -82,6 +84,7 @@ struct Export {
     api: ApiState,
     account: AccountId,
     addresses: Vec<Address>,
+    tenures: Vec<Tenure>,
     instances: Vec<Arc<Instance>>,
     url: RequestUrl,
     codes: LoginCodes,
@@ -93,23 +96,11 @@ struct Export {
 type Step = (Vec<Value>, Option<MessageId>);
 
 impl Export {
-    /// Returns the members `warnings` and `causes` with their commas, or nothing. They come first, so
-    /// that whoever opens the file sees them.
-    async fn warnings(&self) -> Answer<String> {
-        for address in self
-            .addresses
-            .iter()
-            .filter(|address| address.phone().is_some())
-        {
-            let identity = self.api.engine.identity();
-            if let Some((_, since)) = identity.moved_to(self.account, address).await? {
-                let warning = problem::export_may_mix_people(address, since);
-                let (texts, causes) =
-                    (json!([warning.to_string()]), json!([Cause::from(&warning)]));
-                return Ok(format!(r#""warnings":{texts},"causes":{causes},"#));
-            }
-        }
-        Ok(String::new())
+    /// Whether what was stored about an address at this time is the person's, and not that of another
+    /// owner of the phone number.
+    fn is_own(&self, address: &Address, stored_at: Timestamp) -> bool {
+        let mut tenures = self.tenures.iter();
+        tenures.any(|tenure| tenure.covers(address, stored_at))
     }
 
     async fn without_messages(&self) -> Answer<PersonExport> {
@@ -123,24 +114,30 @@ impl Export {
                     .await?,
             );
         }
-        let contacts = engine
+        let is_own = |address: &Address, stored_at| self.is_own(address, stored_at);
+        requests.retain(|request| is_own(&request.recipient, request.at));
+        let mut contacts = engine
             .contacts()
             .of_person(self.account, &self.addresses)
             .await?;
+        contacts.retain(|contact| is_own(&contact.phone.into(), contact.has_phone_since()));
         let rows = engine
             .batches()
-            .refused_of(self.account, &self.addresses)
+            .refused_since(self.account, &self.addresses, Timestamp::default(), &is_own)
             .await?
             .into_iter();
         let refused = Vec::from_iter(
-            rows.map(|(batch, row)| (batch, [row.source.cells, row.source.fields].concat())),
+            rows.map(|(batch, _, row)| (batch, [row.source.cells, row.source.fields].concat())),
         );
         let taken = engine
             .batches()
-            .cells_of(self.account, &self.addresses)
+            .cells_of(self.account, &self.addresses, &is_own)
             .await?;
+        // A user id that only its time ties to the person may be that of another owner.
+        let is_certain = |tenure: &&Tenure| tenure.address.phone().is_some() || tenure.is_whole();
+        let certain = addresses_of(self.tenures.iter().filter(is_certain));
         Ok(PersonExport {
-            addresses: self.addresses.iter().map(Address::to_string).collect(),
+            addresses: certain.iter().map(Address::to_string).collect(),
             contacts: contacts.into_iter().map(show_contact).collect(),
             requests: requests.into_iter().map(show_person_request).collect(),
             refused_rows: self.show_rows(refused).await?,
@@ -210,7 +207,11 @@ impl Export {
                 let exported = |change| {
                     shared_callbacks::exported(change, &export.addresses, &export.instances)
                 };
-                Ok(change.map_err(stream_error)?.map(exported))
+                let is_own = |change: &changes::StoredChange| {
+                    let mut named = change.people.iter();
+                    named.any(|address| export.is_own(address, change.received_at))
+                };
+                Ok(change.map_err(stream_error)?.filter(is_own).map(exported))
             }
         });
         array_members(others.chain(statuses.try_flatten()))
@@ -225,7 +226,7 @@ impl Export {
     }
 
     async fn inbound(&self, before: Option<MessageId>) -> Answer<Step> {
-        let records = inbound::of_person(
+        let mut records = inbound::of_person(
             self.api.rows(),
             (self.account, None),
             &self.addresses,
@@ -233,11 +234,13 @@ impl Export {
             STEP,
         )
         .await?;
+        let next = records.last().map(|record| record.id);
+        records.retain(|record| {
+            let sender = record.message.sender.main_address();
+            sender.is_some_and(|sender| self.is_own(&sender, record.received_at))
+        });
         let files = files_of(&self.api, self.account, &self.url, &records).await?;
-        let (names, next) = (
-            InstanceNames::of(&self.instances),
-            records.last().map(|record| record.id),
-        );
+        let names = InstanceNames::of(&self.instances);
         let shown = |(record, file)| json!(show_inbound(record, &names, file));
         Ok((records.into_iter().zip(files).map(shown).collect(), next))
     }
@@ -251,7 +254,8 @@ impl Export {
             .list(ListRequest::new(filter, before, STEP))
             .await?;
         let (mut check, mut messages) = (self.codes.check(&self.api), Vec::new());
-        for record in &page.messages {
+        let all = page.messages.iter();
+        for record in all.filter(|record| self.is_own(to, record.stored_since())) {
             let instance = self
                 .instances
                 .iter()
@@ -278,6 +282,13 @@ impl Export {
     }
 }
 
+/// Returns each address once.
+fn addresses_of<'a>(tenures: impl Iterator<Item = &'a Tenure>) -> Vec<Address> {
+    let mut seen = BTreeSet::new();
+    let new = tenures.filter(|tenure| seen.insert(tenure.address.opt_out_key()));
+    new.map(|tenure| tenure.address.clone()).collect()
+}
+
 /// Puts commas between values that are shown as JSON.
 fn array_members(
     values: impl Stream<Item = Result<impl Display, StreamError>>,
@@ -290,13 +301,24 @@ fn stream_error(error: impl Into<ApiError>) -> StreamError {
     StreamError(error.into().error_code().label().to_owned())
 }
 
-fn show_person_request(request: OptOutRequest) -> PersonRequest {
+fn show_person_request(mut request: OptOutRequest) -> PersonRequest {
     let (kind, scope) = match request.wish {
         Wish::Stop(scope) => (RequestKind::OptOut, Some(scope.into())),
         Wish::Start(scope) => (RequestKind::OptIn, Some(scope.into())),
         Wish::Erase => (RequestKind::Erasure, None),
+        Wish::Leave => (RequestKind::NumberLeft, None),
+        Wish::Return => (RequestKind::NumberRegained, None),
         Wish::PossibleStop(_) => (RequestKind::PossibleOptOut, None),
         Wish::Dismiss => (RequestKind::Dismissal, None),
+        Wish::Mark => {
+            let marks = Answers::parse(&request.reason.take().unwrap_or_default());
+            if marks.is_empty() {
+                (RequestKind::MarkEnded, None)
+            } else {
+                request.reason = Some(Vec::from_iter(marks.mark_columns()).join(", "));
+                (RequestKind::Mark, Some(OptOutScope::Marketing))
+            }
+        }
     };
     PersonRequest {
         address: request.recipient.to_string(),

@@ -7,6 +7,7 @@ use zajil_transport::TransportEvent;
 use crate::batches::{draft, upload};
 use crate::support::{TestServer, text};
 
+pub(crate) mod moves;
 pub(crate) mod phone_numbers;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,7 +10,8 @@ use crate::batch::turn::brake::BrakeCause;
 use crate::instance::pace::CapWait;
 use crate::instance::wait::STALLED_AFTER;
 use crate::message::lifecycle::MessageEvent;
-use crate::message::refusal::Failure;
+use crate::message::refusal::{Failure, Reason};
+use crate::opt_outs::suppression::Obstacle;
 use crate::time::Timestamp;
 
 mod explain;
@@ -60,6 +61,7 @@ pub enum Cause {
     CapReservation,
     /// A hold that affects this message.
     Hold,
+    Migration,
     /// The clock has jumped, so a batch may be outside its hours or past its end.
     Clock,
     /// Most receipts are missing, so STOPs probably are, too.
@@ -184,10 +186,15 @@ fn daily_cap(number: &NumberFacts) -> Option<Wait> {
 }
 
 fn ending(message: &MessageFacts<'_>) -> Option<MessageEvent> {
+    let stopped = match message.obstacle {
+        Some(Obstacle::Mark(_)) => MessageEvent::Failed(Failure::of(Reason::NoConsent)),
+        _ => MessageEvent::Suppressed,
+    };
     let endings = [
         (message.is_too_old_to_resend, MessageEvent::Unknown),
         (message.is_erased, MessageEvent::Cancelled),
-        (message.has_opted_out, MessageEvent::Suppressed),
+        (message.obstacle.is_some(), stopped),
+        (message.has_left, MessageEvent::Failed(Failure::MOVED)),
         (message.is_poison, MessageEvent::Failed(Failure::POISON)),
     ];
     endings
@@ -198,6 +205,9 @@ fn ending(message: &MessageFacts<'_>) -> Option<MessageEvent> {
 fn hold(message: &MessageFacts<'_>) -> Option<Wait> {
     if let Some(hold) = message.hold {
         return Some(Cause::Hold.until(Some(hold.until)));
+    }
+    if message.awaits_marks {
+        return Some(Cause::Migration.into());
     }
     if message.awaits_clock {
         return Some(Cause::Clock.into());

@@ -54,6 +54,7 @@ impl Advice {
             | Reason::OutcomeChanged => (Never, problem::accept_changed_audience()),
             Reason::InvalidValues => (Never, problem::correct_contact()),
             Reason::NewerMarketing => (OnRequest, problem::leave_older_offer()),
+            Reason::RecipientMoved => (Never, problem::use_new_phone_number()),
             Reason::NoConsent => (Never, problem::respect_no()),
             Reason::Dropped => (Yes, problem::wait_for_account_review()),
         };

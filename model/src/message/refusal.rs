@@ -21,6 +21,8 @@ impl Failure {
     /// Not a fault: another attempt of the campaign has the row.
     pub const ALREADY_SENT: Self = Self::of(Reason::AlreadySent);
 
+    pub const MOVED: Self = Self::of(Reason::RecipientMoved);
+
     /// The message has crashed its actor at each attempt.
     pub const POISON: Self = Self::of(Reason::Poison);
 
@@ -89,6 +91,9 @@ crate::listed_enum! {
         /// An automatic retry has left the row out, because the person was sent other marketing
         /// after the row's last attempt. Stored from format 8 on.
         NewerMarketing = 25 => "newer_marketing",
+        /// The person has left the phone number since the message was addressed. Stored from format 9
+        /// on.
+        RecipientMoved = 26 => "recipient_moved",
     }
 }
 
@@ -130,6 +135,7 @@ impl Reason {
             Self::NotInFilter => problem::reason_not_in_filter(),
             Self::InvalidValues => problem::reason_invalid_values(),
             Self::NewerMarketing => problem::reason_newer_marketing(),
+            Self::RecipientMoved => problem::reason_recipient_moved(),
             Self::LeftGroup => problem::reason_left_group(),
             Self::Excluded => problem::reason_excluded(),
             Self::OutcomeChanged => problem::reason_outcome_changed(),
@@ -149,6 +155,7 @@ impl Reason {
                 | Self::NotInFilter
                 | Self::InvalidValues
                 | Self::NewerMarketing
+                | Self::RecipientMoved
                 | Self::Excluded
                 | Self::NoConsent
                 | Self::OutcomeChanged

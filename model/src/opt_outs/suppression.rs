@@ -3,18 +3,21 @@
 //! A transport accepts only [`Cleared`] messages, and only [`Suppressions::clear`] creates them. So
 //! no code path can skip the check by mistake.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::batch::LeftOut;
 use crate::id::MessageId;
 use crate::message::Purpose;
 use crate::people::address::Address;
+use crate::people::phone::Phone;
 use crate::time::Timestamp;
 
 mod consent;
 mod decision;
 mod lift;
+mod mark;
 mod missing_text;
 mod packed;
 mod packed_map;
@@ -24,6 +27,7 @@ mod undecided;
 pub use consent::{OptOutState, Wishes};
 pub use decision::Decision;
 pub use lift::Lift;
+pub use mark::{Mark, MarkOverride};
 pub use missing_text::PersonRequests;
 use packed_map::PackedMap;
 pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};
@@ -68,17 +72,49 @@ impl OptOutScope {
     }
 }
 
+/// Why a recipient does not get a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    OptOut,
+    /// A possible opt-out.
+    Undecided,
+    /// With the digest of its columns.
+    Mark(u16),
+}
+
+impl Obstacle {
+    pub const fn is_mark(self) -> bool {
+        matches!(self, Self::Mark(_))
+    }
+
+    /// A mark is not the person's own word, so no result calls it an opt-out.
+    pub const fn left_out(self) -> LeftOut {
+        if self.is_mark() {
+            LeftOut::NoConsent
+        } else {
+            LeftOut::OptedOut
+        }
+    }
+}
+
 /// The opt-outs of one account. Also keeps the opt-ins, which a late opt-out must not undo.
 #[derive(Clone, Debug, Default)]
 pub struct Suppressions {
     /// By [`Address::consent_key`], so that an entry applies to all notations of a number.
     consents: PackedMap,
     opted_out: usize,
+    opted_out_phones: usize,
+    /// By the time of their erasure, which their user ids share.
+    erased_phones: BTreeMap<Timestamp, Phone>,
+    has_marks: bool,
     last_erasure: Option<Timestamp>,
+    last_move: Option<Timestamp>,
     /// The keys of `consents` with a possible opt-out, so that listing them reads no others.
     undecided: Undecided,
     /// The account's choice whether these get marketing. `None` until it is known.
     pub sends_while_undecided: Option<bool>,
+    /// Whether the migration has still to enter the marks of contacts. `None` until it is known.
+    pub awaits_marks: Option<bool>,
 }
 
 impl Suppressions {
@@ -101,9 +137,17 @@ impl Suppressions {
             packed::value(old.merged(consent))
         });
         let new = old.merged(consent);
+        self.last_move = self.last_move.max(consent.left_at());
         self.last_erasure = self.last_erasure.max(consent.erased_at());
+        self.has_marks |= new.is_marked();
         self.opted_out -= usize::from(old.scope().is_some());
         self.opted_out += usize::from(new.scope().is_some());
+        if let Some(phone) = address.phone() {
+            self.opted_out_phones -= usize::from(old.scope().is_some());
+            self.opted_out_phones += usize::from(new.scope().is_some());
+            self.erased_phones
+                .extend(consent.erased_at().map(|at| (at, phone)));
+        }
         for (consent, waits) in [(old, false), (new, true)] {
             if consent.undecided_since().is_some() {
                 self.undecided.set(address.clone(), consent.reply(), waits);
@@ -113,11 +157,29 @@ impl Suppressions {
 
     /// Whether the recipient gets no messages with this purpose.
     pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
-        self.has_opted_out(recipient, purpose)
-            || (purpose == Purpose::Marketing
-                && self.sends_while_undecided != Some(true)
-                && !self.undecided.people.is_empty()
-                && self.consent(recipient).undecided_since().is_some())
+        self.obstacle(recipient, purpose).is_some()
+    }
+
+    pub fn obstacle(&self, recipient: &Address, purpose: Purpose) -> Option<Obstacle> {
+        let has_guesses = self.has_marks || !self.undecided.people.is_empty();
+        if purpose != Purpose::Marketing || !has_guesses {
+            return self
+                .has_opted_out(recipient, purpose)
+                .then_some(Obstacle::OptOut);
+        }
+        let consent = self.consent(recipient);
+        if consent.scope().is_some() {
+            Some(Obstacle::OptOut)
+        } else if self.sends_while_undecided != Some(true) && consent.undecided_since().is_some() {
+            Some(Obstacle::Undecided)
+        } else {
+            consent.mark.digest().map(Obstacle::Mark)
+        }
+    }
+
+    /// Whether anybody has ever had a mark.
+    pub const fn has_marks(&self) -> bool {
+        self.has_marks
     }
 
     /// One address of each person with a possible opt-out: a phone number, if they have one.
@@ -125,12 +187,28 @@ impl Suppressions {
         &self.undecided.people
     }
 
+    /// Returns all addresses that wait for a decision about the same reply as this one.
+    pub fn undecided_with(&self, address: &Address) -> BTreeSet<Address> {
+        let reply = self.consent(address).reply();
+        let all = reply.and_then(|reply| self.undecided.by_reply.get(&reply));
+        all.cloned().unwrap_or_default()
+    }
+
+    /// Whether a list of people has a user id under a phone number instead: one of the `linked`, or
+    /// the one that was linked to it until an erasure. That number must have as wide an opt-out.
+    pub fn is_listed_by_phone(&self, user: &Address, linked: &[Phone]) -> bool {
+        let own = self.consent(user);
+        let erased = own.erased_at().and_then(|at| self.erased_phones.get(&at));
+        let mut phones = linked.iter().chain(erased);
+        phones.any(|phone| self.consent(&(*phone).into()).scope() >= own.scope())
+    }
+
     /// Whether a reply is a possible opt-out that waits for a decision.
     pub fn is_listed(&self, reply: MessageId) -> bool {
         self.undecided.by_reply.contains_key(&reply.get())
     }
 
-    /// Like [`Self::suppresses`], without possible opt-outs.
+    /// Like [`Self::suppresses`], without possible opt-outs and marks.
     pub fn has_opted_out(&self, recipient: &Address, purpose: Purpose) -> bool {
         let suppresses = |scope: OptOutScope| scope.suppresses(purpose);
         let scope = |consent: OptOutState| match purpose {
@@ -151,6 +229,16 @@ impl Suppressions {
         self.has_erasure_since(stored_at) && self.consent(address).erased_at() >= Some(stored_at)
     }
 
+    /// Whether anybody has left a phone number at this time or later.
+    pub fn has_move_since(&self, at: Timestamp) -> bool {
+        self.last_move >= Some(at)
+    }
+
+    /// Whether the person whom an address meant at this time has left it.
+    pub fn has_left(&self, address: &Address, stored_at: Timestamp) -> bool {
+        self.has_move_since(stored_at) && self.consent(address).left_at() >= Some(stored_at)
+    }
+
     /// Returns the addresses that are opted out: user ids, then phone numbers, both descending.
     pub fn opted_out_below(
         &self,
@@ -158,9 +246,31 @@ impl Suppressions {
         skip: usize,
         limit: usize,
     ) -> Vec<Address> {
-        let all = self
-            .consents
-            .below(below.map_or(vec![packed::END], packed::key));
+        self.page(below.map_or(vec![packed::END], packed::key), skip, limit)
+    }
+
+    /// Like [`Self::opted_out_below`], but the phone numbers come first.
+    pub fn phones_first(&self, after: Option<&Address>, limit: usize) -> Vec<Address> {
+        let user = after.filter(|after| after.phone().is_none());
+        let mut page = match user {
+            None => self.page(after.map_or(vec![packed::USERS], packed::key), 0, limit),
+            Some(_) => Vec::new(),
+        };
+        let rest = self.opted_out_below(user, 0, limit - page.len());
+        page.extend(rest.into_iter().filter(|user| user.phone().is_none()));
+        page
+    }
+
+    /// Numbers of the phone numbers and of the user ids that are opted out.
+    pub const fn phones_and_users(&self) -> (usize, usize) {
+        (
+            self.opted_out_phones,
+            self.opted_out - self.opted_out_phones,
+        )
+    }
+
+    fn page(&self, end: Vec<u8>, skip: usize, limit: usize) -> Vec<Address> {
+        let all = self.consents.below(end);
         let opted_out = all.filter(|(_, value)| packed::consent(value).scope().is_some());
         let page = opted_out.skip(skip).take(limit);
         page.filter_map(|(key, _)| packed::address(&key.concat()))
@@ -181,9 +291,11 @@ impl Suppressions {
         &self,
         recipient: &Address,
         purpose: Purpose,
+        despite: &MarkOverride,
         item: T,
     ) -> Result<Cleared<T>, T> {
-        if self.suppresses(recipient, purpose) {
+        let obstacle = self.obstacle(recipient, purpose);
+        if obstacle.is_some_and(|obstacle| despite.obeys(obstacle)) {
             Err(item)
         } else {
             Ok(Cleared(item))
@@ -228,11 +340,15 @@ mod tests {
         suppressions.merge(&out, wish(Wish::Stop(OptOutScope::All), 1));
 
         for purpose in [Purpose::Marketing, Purpose::Service] {
-            let checked = suppressions.clear(&out, purpose, "hello");
+            let checked = suppressions.clear(&out, purpose, MarkOverride::NONE, "hello");
             assert_eq!(checked.map(Cleared::into_inner), Err("hello"));
         }
         let other = person("+966501234568");
-        assert!(suppressions.clear(&other, Purpose::Marketing, ()).is_ok());
+        assert!(
+            suppressions
+                .clear(&other, Purpose::Marketing, MarkOverride::NONE, ())
+                .is_ok()
+        );
     }
 
     #[test]
@@ -293,6 +409,10 @@ mod tests {
         assert_eq!(suppressions.len(), 1);
         suppressions.merge(&person, wish(Wish::Start(OptOutScope::All), 2));
         assert_eq!(suppressions.len(), 0);
-        assert!(suppressions.clear(&person, Purpose::Marketing, ()).is_ok());
+        assert!(
+            suppressions
+                .clear(&person, Purpose::Marketing, MarkOverride::NONE, ())
+                .is_ok()
+        );
     }
 }

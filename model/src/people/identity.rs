@@ -79,8 +79,10 @@ impl AddressLink {
         // name only that number, so a move takes the copies along. An erasure is about data, and the
         // copy of one may come from an earlier owner of the number.
         let moves_along = self.moved_at.is_some() && request.wish != Wish::Erase;
-        let is_carried =
-            !request.is_copy || moves_along || self.to.needs_linked_phone() || self.joins_numbers();
+        // It is the phone number that was left, and no other address of the person.
+        let stays = matches!(request.wish, Wish::Leave | Wish::Return);
+        let is_carried = self.joins_numbers()
+            || (!stays && (!request.is_copy || moves_along || self.to.needs_linked_phone()));
         let is_copy = if self.joins_numbers() {
             request.is_copy
         } else {

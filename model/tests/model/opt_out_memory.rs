@@ -1,12 +1,16 @@
 //! The packed form of opt-outs: it answers like a plain map, and needs at most 32 bytes an address.
+//! A mark needs no more than an opt-out.
 
 use std::collections::BTreeMap;
 use std::process::Command;
 
 use proptest::prelude::*;
+use zajil_model::contacts::column::consent::Answers;
 use zajil_model::id::MessageId;
 use zajil_model::opt_outs::suppression::OptOutScope::{All, Marketing};
-use zajil_model::opt_outs::suppression::{OptOutRequest, OptOutState, REPLY, Suppressions, Wish};
+use zajil_model::opt_outs::suppression::{
+    Mark, OptOutRequest, OptOutState, REPLY, Suppressions, Wish,
+};
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 
@@ -24,6 +28,15 @@ fn consent(recipient: &Address, wish: Wish, source: &str, micros: i64) -> OptOut
     })
 }
 
+/// The state of a person whom an import has marked in one of several columns, or in two.
+fn mark(recipient: &Address, n: u64, micros: i64) -> OptOutState {
+    let cells = [("Status", "Blocked"), ("Tags", "STOP"), ("label", "DNC")];
+    let mut cells = cells.into_iter().skip(n as usize % 3).take(2);
+    let marks = Answers::default().with_marks_of(&mut cells);
+    let mark = Mark::default().next(&marks, Timestamp::from_micros(micros));
+    OptOutState::of(&mark.request(recipient, &marks))
+}
+
 fn any_address() -> impl Strategy<Value = Address> {
     let forms = r"\+96650000[0-9]{2}|\+[1-9][0-9]{6,14}|SA\.[019Az]{1,5}|US\.ENT\.[0-9a-zA-Z]{120,128}|[09]{1,3}(@lid|-[09]@g\.us)";
     let texts = prop::string::string_regex(forms).unwrap();
@@ -37,6 +50,9 @@ fn any_entry() -> impl Strategy<Value = (Address, OptOutState)> {
         Wish::Stop(Marketing),
         Wish::Start(All),
         Wish::Erase,
+        Wish::Mark,
+        Wish::Leave,
+        Wish::Return,
         possible,
     ]);
     let times = prop_oneof![0..3_i64, 0..i64::MAX];
@@ -46,7 +62,10 @@ fn any_entry() -> impl Strategy<Value = (Address, OptOutState)> {
         prop::sample::select(vec![REPLY, "api"]),
         times,
     )
-        .prop_map(|(to, wish, source, at)| (to.clone(), consent(&to, wish, source, at)))
+        .prop_map(|(to, wish, source, at)| match wish {
+            Wish::Mark => (to.clone(), mark(&to, at.unsigned_abs(), at / 2)),
+            _ => (to.clone(), consent(&to, wish, source, at)),
+        })
 }
 
 proptest! {
@@ -79,6 +98,17 @@ fn bytes_of(field: &str) -> u64 {
     words.nth(1).unwrap().parse::<u64>().unwrap() * 1_024
 }
 
+/// Runs a test in a process of its own, with this value of [`MEASURING`]. Returns its output.
+fn run_alone(test: &str, value: &str) -> String {
+    let mut alone = Command::new(std::env::current_exe().unwrap());
+    let output = alone.args([test, "--nocapture"]).env(MEASURING, value);
+    let output = output.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    println!("{printed}");
+    assert!(printed.contains("ok. 1 passed"), "{output:?}");
+    printed
+}
+
 /// Each person has a number and a user id. One in four is also imported, or has written START before.
 fn add_person(set: &mut Suppressions, n: u64) {
     let random = n.wrapping_mul(0x9E37_79B9_7F4A_7C15);
@@ -106,15 +136,7 @@ fn add_person(set: &mut Suppressions, n: u64) {
 #[test]
 fn growing_set_never_needs_over_32_bytes_an_address() {
     if std::env::var_os(MEASURING).is_none() {
-        let mut alone = Command::new(std::env::current_exe().unwrap());
-        let output = alone
-            .args(["never_needs_over_32_bytes", "--nocapture"])
-            .env(MEASURING, "1")
-            .output()
-            .unwrap();
-        let printed = String::from_utf8_lossy(&output.stdout);
-        println!("{printed}");
-        assert!(printed.contains("ok. 1 passed"), "{output:?}");
+        run_alone("never_needs_over_32_bytes", "1");
         return;
     }
     let step = if std::env::var_os("ZAJIL_TEST_LONG").is_some() {
@@ -138,4 +160,39 @@ fn growing_set_never_needs_over_32_bytes_an_address() {
         }
     }
     assert_eq!(set.len() as u64, 20 * step);
+}
+
+#[test]
+fn marks_need_no_more_memory_than_imported_opt_outs() {
+    let Some(kind) = std::env::var_os(MEASURING) else {
+        let [marks, opt_outs] = ["marks", "opt-outs"].map(|kind| {
+            let printed = run_alone("marks_need_no_more_memory", kind);
+            let bytes = printed.split('|').nth(1).unwrap();
+            bytes.parse::<u64>().unwrap()
+        });
+        assert!(marks <= opt_outs, "{marks} against {opt_outs} bytes");
+        return;
+    };
+    let is_long = std::env::var_os("ZAJIL_TEST_LONG").is_some();
+    let people = if is_long { 1_000_000 } else { 200_000 };
+    let somebody = Address::parse("+966500000000").unwrap();
+    let (mut set, before) = (Suppressions::new(), bytes_of("RssAnon:"));
+    let mut state = OptOutState::default();
+    for n in 0..people {
+        // An import stores a thousand rows at a time.
+        if n % 1_000 == 0 {
+            let at = 1_800_000_000_654_321 + n as i64 * 37;
+            state = if kind == "marks" {
+                mark(&somebody, n, at)
+            } else {
+                consent(&somebody, Wish::Stop(Marketing), "contact_import", at)
+            };
+            assert_eq!(state.is_marked(), kind == "marks");
+        }
+        let phone = format!("+91{}", 6_000_000_000 + n * 2_654_435_761 % 4_000_000_000);
+        set.merge(&Address::parse(&phone).unwrap(), state);
+    }
+    let bytes = bytes_of("RssAnon:") - before;
+    println!("{people} {} need |{bytes}| bytes", kind.display());
+    std::hint::black_box(set);
 }

@@ -120,7 +120,8 @@ impl<'a> GroupSource<'a> {
                     .iter()
                     .map(|cell| size_of_val(cell) + cell.0.len() + cell.1.len());
                 bytes += sizes.sum::<usize>();
-                block.push(copied(row, contact.created_at, Some(SourceKind::Group)));
+                let since = contact.has_phone_since();
+                block.push(copied(row, since, Some(SourceKind::Group)));
             }
         }
         block.resize_with(read, UploadRow::blank);

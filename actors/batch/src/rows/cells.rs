@@ -12,6 +12,7 @@ use zajil_model::batch::BatchRecord;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Message;
 use zajil_model::people::address::Address;
+use zajil_model::time::Timestamp;
 use zajil_storage::{
     ListFilter, ListRequest, MessageQueries, MessageRecord, RowWrite, StoreError, Table,
 };
@@ -183,12 +184,14 @@ impl Batches {
         Ok(self.own_cells(batch))
     }
 
-    /// Returns the cells of a person in all batches.
+    /// Returns the cells of a person in all batches. `is_own` tells whether an address was the
+    /// person's at a time.
     #[boxed]
     pub async fn cells_of(
         &self,
         account: AccountId,
         person: &[Address],
+        is_own: &(dyn Fn(&Address, Timestamp) -> bool + Sync),
     ) -> Result<Vec<(BatchId, Cells)>, BatchError> {
         let instances = self.instances_with_rows(account).await?;
         let mut found = Vec::new();
@@ -197,7 +200,9 @@ impl Batches {
                 ListFilter::of_person(account, instances.clone(), address.clone()).with_discarded();
             let mut request = ListRequest::new(filter, None, EXPORT_STEP);
             loop {
-                let page = self.shown().list(request.clone()).await?;
+                let mut page = self.shown().list(request.clone()).await?;
+                page.messages
+                    .retain(|record| is_own(address, record.stored_since()));
                 for record in &page.messages {
                     if let Some(batch) = record.chunk.queue.batch()
                         && let Some(cells) = self.own_cells(batch).take(record.message()).await?

@@ -23,7 +23,6 @@ use zajil_transport::{TransportFactory, Unfit};
 
 use super::cells::CellWriter;
 use super::left_out::LeftOutRow;
-use super::notes::RowWatch;
 use super::people::{Person, PersonSet, TakenRows};
 use super::refused::{RefusedRow, names};
 use super::zone::zone_of;
@@ -43,7 +42,6 @@ pub(crate) struct RowConverter<'a> {
     pub(crate) channels: &'a FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     pub(crate) suppressed: &'a SuppressionSet,
     pub(crate) excluded: &'a PersonSet,
-    pub(crate) watch: &'a RowWatch,
 }
 
 /// Result of a block of rows.
@@ -133,8 +131,8 @@ impl RowConverter<'_> {
                 converted.duplicates.extend(message);
                 return leave_out(converted, LeftOut::Duplicate, to);
             }
-            Ok(row) if self.is_suppressed(&row.recipient, &source) => {
-                return leave_out(converted, LeftOut::OptedOut, to);
+            Ok(row) if let Some(why) = self.why_suppressed(&row.recipient, &source) => {
+                return leave_out(converted, why, to);
             }
             Ok(row) => self.message(row, number, &source, filler),
             Err(errors) => Err(errors.clone()),
@@ -208,11 +206,16 @@ impl RowConverter<'_> {
     }
 
     /// Includes a person who was erased after the original of their row was stored.
-    fn is_suppressed(&self, recipient: &Address, source: &RowSource) -> bool {
-        let is_erased = |at| self.suppressed.is_erased(recipient, at);
-        self.suppressed
-            .suppresses(recipient, self.record.text.purpose())
-            || source.origin_at.is_some_and(is_erased)
+    fn why_suppressed(&self, recipient: &Address, source: &RowSource) -> Option<LeftOut> {
+        let (text, is_erased) = (&self.record.text, |at| {
+            self.suppressed.is_erased(recipient, at)
+        });
+        if source.origin_at.is_some_and(is_erased) {
+            return Some(LeftOut::OptedOut);
+        }
+        let obstacle = self.suppressed.obstacle(recipient, text.purpose())?;
+        text.obeys(obstacle, source.copied_from)
+            .then(|| obstacle.left_out())
     }
 
     fn message(
@@ -223,15 +226,16 @@ impl RowConverter<'_> {
         filler: &mut Filler<'_>,
     ) -> Result<Message, RowErrors> {
         let filled = fill(self.record, row, filler);
-        if self.watch.has_moved_since(&row.recipient, source.origin_at) {
+        let has_left = |at| self.suppressed.has_left(&row.recipient, at);
+        if source.origin_at.is_some_and(has_left) {
             let moved = fault("recipient", problem::recipient_moved());
             return Err([moved, filled.err().unwrap_or_default()].concat());
         }
-        let after_erasure = || self.suppressed.after_erasure(&row.recipient);
+        let new_since = || self.suppressed.new_since(&row.recipient);
         Ok(Message {
             copied_from: source.copied_from,
             list_position: ListPosition::new(number, source.line),
-            origin_at: source.origin_at.or_else(after_erasure),
+            origin_at: source.origin_at.or_else(new_since),
             copy_of: source.copy_of,
             ..filled?
         })

@@ -8,14 +8,12 @@ use std::hash::BuildHasher as _;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
 use zajil_actors_reading::UploadRow;
-use zajil_actors_records::identity::moves::LeftNumbers;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::channel_templates::TemplateComponents;
 use zajil_model::id::AccountId;
 use zajil_model::message::{Message, Payload, link};
 use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
-use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use super::conversion::ConvertedRows;
@@ -61,10 +59,8 @@ pub(crate) struct RowWatch {
     pub(crate) notes: RowNotes,
     /// A hash of each taken message, by a hash of its person.
     messages: FxHashMap<u64, u64>,
-    /// Read with the first block.
-    left_numbers: Option<LeftNumbers>,
-    /// The new addresses of those in the present block who have moved, and since when.
-    moves: FxHashMap<Address, (Address, Timestamp)>,
+    /// The new addresses of those in the present block who have moved.
+    moves: FxHashMap<Address, Address>,
 }
 
 impl RowNotes {
@@ -131,39 +127,20 @@ impl RowWatch {
         account: AccountId,
         rows: &[UploadRow],
     ) -> Result<(), StoreError> {
-        let left = match self.left_numbers.take() {
-            Some(left) => left,
-            None => ports.identity.left_numbers(account).await?,
-        };
+        let opt_outs = ports.opt_outs.suppressions(account).await?;
         let (mut candidates, mut reads) = (Vec::new(), Vec::new());
         for row in rows.iter().flat_map(|row| &row.row) {
-            if left.may_have(&row.recipient) {
+            if opt_outs.was_left(&row.recipient) {
                 candidates.push(row.recipient.clone());
                 reads.push(ports.identity.moved_to(account, &row.recipient));
             }
         }
-        self.left_numbers = Some(left);
-        let (moves, opt_outs) = (
-            read_all(reads).await?,
-            ports.opt_outs.suppressions(account).await?,
-        );
         self.moves.clear();
-        for (old, moved) in candidates.into_iter().zip(moves) {
+        for (old, moved) in candidates.into_iter().zip(read_all(reads).await?) {
             let moved = moved.filter(|(new, at)| !opt_outs.is_erased(new, *at));
-            self.moves.extend(moved.map(|moved| (old, moved)));
+            self.moves.extend(moved.map(|(new, _)| (old, new)));
         }
         Ok(())
-    }
-
-    /// Whether a row is older than the move of its person. A newer row only gets a warning, because
-    /// it may mean the next owner of the phone number.
-    pub(crate) fn has_moved_since(
-        &self,
-        recipient: &Address,
-        origin_at: Option<Timestamp>,
-    ) -> bool {
-        let moved = origin_at.zip(self.moves.get(recipient));
-        moved.is_some_and(|(origin_at, (_, moved_at))| origin_at < *moved_at)
     }
 
     /// Finding the links of a message takes about as long as creating it, so it is optional.
@@ -174,7 +151,7 @@ impl RowWatch {
                 let (person, content) = hashes(message);
                 self.messages.entry(person).or_insert(content);
             }
-            if let Some((old, (new, _))) = self.moves.get_key_value(&message.recipient) {
+            if let Some((old, new)) = self.moves.get_key_value(&message.recipient) {
                 self.notes.moved_people.add(format!("{old} → {new}"));
             }
             if let Some(link) = checks_links.then(|| doubted_link(message)).flatten() {

@@ -71,20 +71,6 @@ impl Batches {
         Ok(rows)
     }
 
-    /// Returns the refused rows that name a person, and their rows that were left out. They have no
-    /// index, so this reads all.
-    #[boxed]
-    pub async fn refused_of(
-        &self,
-        account: AccountId,
-        person: &[Address],
-    ) -> Result<Vec<(BatchId, RefusedRow)>, StoreError> {
-        let found = self
-            .refused_since(account, person, Timestamp::default())
-            .await?;
-        Ok(found.into_iter().map(|(id, _, row)| (id, row)).collect())
-    }
-
     /// Returns the refused rows of one batch that name a person.
     #[boxed]
     pub async fn refused_naming(
@@ -105,13 +91,16 @@ impl Batches {
         Ok(found)
     }
 
-    /// Searches only batches that were created after a time, and returns that of each row, too.
+    /// Returns the refused rows that name a person, and their rows that were left out, each with the
+    /// time of its batch. They have no index, so this reads all batches that were created after
+    /// `since`. `is_own` tells whether an address was the person's at a time.
     #[boxed]
     pub async fn refused_since(
         &self,
         account: AccountId,
         person: &[Address],
         since: Timestamp,
+        is_own: &(dyn Fn(&Address, Timestamp) -> bool + Sync),
     ) -> Result<Vec<(BatchId, Timestamp, RefusedRow)>, StoreError> {
         let keys: Vec<_> = person.iter().map(Address::opt_out_key).collect();
         // An id can be ahead of the creation of its batch, but never a day behind.
@@ -125,28 +114,32 @@ impl Batches {
         while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
             for batch in batches {
                 let batch = batch.value()?;
-                if batch.life().created_at <= since {
+                let at = batch.life().created_at;
+                if at <= since {
                     continue;
                 }
-                let own = self.refused_naming(&batch, person).await?.into_iter();
-                found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
+                let is_own = |to: &Address, origin_at: Option<Timestamp>| {
+                    keys.contains(&to.opt_out_key()) && is_own(to, origin_at.unwrap_or(at).min(at))
+                };
+                let mut own = self.refused_naming(&batch, person).await?;
+                own.retain(|row| names(&batch, row, |to| is_own(to, row.source.origin_at)));
+                found.extend(own.into_iter().map(|row| (batch.id, at, row)));
                 let mut pages = self.receipt_pages(&batch).await?;
                 // The rows of an earlier draft are found under that draft.
                 pages.drafts.truncate(1);
                 while let Some(page) = pages.next().await? {
                     let noes = page.receipts.iter().flat_map(|own| &own.declined);
-                    let noes =
-                        noes.map(|no| (&no.recipient, no.row, ["no_consent", no.scope.label()]));
+                    for no in noes.filter(|no| is_own(&no.recipient, no.origin_at)) {
+                        let why = ["no_consent", no.scope.label()];
+                        found.push((batch.id, at, as_refused(&no.recipient, no.row, why)));
+                    }
                     let others = page.receipts.iter().flat_map(|own| &own.left_out);
-                    let others = others.filter(|row| row.no.is_none()).filter_map(|row| {
+                    for row in others.filter(|row| row.no.is_none()) {
+                        let to = row.recipient.iter().find(|to| is_own(to, row.origin_at));
                         let why = ["left_out", row.why.label()];
-                        Some((row.recipient.as_ref()?, row.position, why))
-                    });
-                    let own = noes
-                        .chain(others)
-                        .filter(|(recipient, ..)| keys.contains(&recipient.opt_out_key()))
-                        .map(|(recipient, row, why)| as_refused(recipient, row, why));
-                    found.extend(own.map(|row| (batch.id, batch.life().created_at, row)));
+                        found
+                            .extend(to.map(|to| (batch.id, at, as_refused(to, row.position, why))));
+                    }
                 }
             }
         }

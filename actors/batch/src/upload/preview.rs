@@ -207,7 +207,6 @@ impl BatchPreview {
             channels: &self.channels,
             suppressed: &self.suppressed,
             excluded: &self.excluded,
-            watch: &self.watch,
         };
         if self.progress.accepted == 0 {
             check_columns(&self.record, &rows)?;

@@ -8,6 +8,7 @@ use zajil_model::channel_templates::MovedToMarketing;
 use zajil_model::instance::send_window::WindowEntry;
 use zajil_model::message::wa_id::WaIdKey;
 use zajil_model::message::{MessageRef, Payload, Purpose};
+use zajil_model::opt_outs::suppression::{MarkOverride, Obstacle};
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_transport::Outbound;
@@ -50,13 +51,21 @@ impl OptOutCheck {
         self.set.is_some()
     }
 
-    /// Whether the recipient has opted out of messages with this purpose. `true` while the opt-outs
-    /// are unknown.
-    pub(super) fn has_opted_out(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
-        let purpose = self.moved.purpose_of(&ready.item.message);
-        self.set
-            .as_ref()
-            .is_none_or(|set| set.suppresses(&ready.recipient, purpose))
+    pub(super) fn awaits_marks(&self) -> bool {
+        self.set.as_ref().is_some_and(|set| set.awaits_marks())
+    }
+
+    /// Everybody counts as opted out while the opt-outs are unknown.
+    pub(super) fn obstacle(
+        &self,
+        ready: &WindowEntry<QueuedMessage>,
+        despite: &MarkOverride,
+    ) -> Option<Obstacle> {
+        let Some(set) = &self.set else {
+            return Some(Obstacle::OptOut);
+        };
+        let obstacle = set.obstacle(&ready.recipient, self.purpose_of(&ready.item.message));
+        obstacle.filter(|obstacle| despite.obeys(*obstacle))
     }
 
     pub(super) fn is_erased(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
@@ -67,6 +76,13 @@ impl OptOutCheck {
             || set.is_some_and(|set| set.has_erased_file(payload))
     }
 
+    pub(super) fn has_left(&self, stored: &MessageRef) -> bool {
+        let message = stored.message();
+        let since = message.stored_since(stored.chunk().created_at);
+        let mut set = self.set.iter();
+        set.any(|set| set.has_left(&message.recipient, since))
+    }
+
     pub(super) fn is_erased_since(&self, address: &Address, since: Timestamp) -> bool {
         self.set
             .as_ref()
@@ -75,13 +91,18 @@ impl OptOutCheck {
 
     /// Creates the [`Outbound`] of a message, or returns `None` if the recipient has opted out. No
     /// other code creates an [`Outbound`].
-    pub(super) fn clear(&self, prepared: &PreparedMessage, key: &WaIdKey) -> Option<Outbound> {
+    pub(super) fn clear(
+        &self,
+        prepared: &PreparedMessage,
+        despite: &MarkOverride,
+        key: &WaIdKey,
+    ) -> Option<Outbound> {
         let message = prepared.ready.item.message.as_sent(key);
         let purpose = self.moved.purpose_of(&message);
         let cleared = self
             .set
             .as_ref()?
-            .clear(&prepared.ready.recipient, purpose, message)
+            .clear(&prepared.ready.recipient, purpose, despite, message)
             .ok()?;
         Some(Outbound {
             wa_id: key.wa_id(prepared.ready.id),

@@ -135,11 +135,13 @@ impl InstanceState {
     /// something that needs a trial, it may become that trial.
     fn judge_next(&mut self, number: &NumberFacts, ready: &WindowEntry<QueuedMessage>) -> Verdict {
         let (message, now) = (&ready.item.message, self.me.now());
+        let obstacle = self.opt_outs.obstacle(ready, self.despite(message));
         // Each of the two trials chooses a message only once, so the loop ends.
         loop {
             let facts = MessageFacts {
                 is_erased: self.opt_outs.is_erased(ready),
-                has_opted_out: self.opt_outs.has_opted_out(ready),
+                has_left: self.opt_outs.has_left(message),
+                obstacle,
                 is_poison: self.me.is_poison(ready.id),
                 ..self.message_facts(message, ready.item.window, false)
             };

@@ -10,6 +10,7 @@ use zajil_model::instance::send_window::WindowEntry;
 use zajil_model::instance::verdict::{Cause, MessageFacts, NumberFacts, Verdict, verdict};
 use zajil_model::message::MessageRef;
 use zajil_model::message::lifecycle::MessageEvent;
+use zajil_model::opt_outs::suppression::Obstacle;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::Outbound;
 
@@ -26,8 +27,13 @@ impl InstanceState {
         while let Some(prepared) = self.outbox.next_due(mono) {
             let (ready, message) = (&prepared.ready, &prepared.ready.item.message);
             // The second check for opt-outs. Only this call creates a frame.
-            let cleared = self.opt_outs.clear(&prepared, &self.me.context.node.wa_key);
-            let verdict = self.judge_prepared(number, ready, cleared.is_none());
+            let (despite, key) = (self.despite(message), &self.me.context.node.wa_key);
+            let cleared = self.opt_outs.clear(&prepared, despite, key);
+            let obstacle = match cleared {
+                Some(_) => None,
+                None => self.opt_outs.obstacle(ready, despite),
+            };
+            let verdict = self.judge_prepared(number, ready, obstacle);
             let mut frame = match (verdict, cleared) {
                 (Verdict::Send, Some(frame)) => frame,
                 (Verdict::Settle(event), _) => {
@@ -100,14 +106,15 @@ impl InstanceState {
         &self,
         number: &NumberFacts,
         ready: &WindowEntry<QueuedMessage>,
-        has_opted_out: bool,
+        obstacle: Option<Obstacle>,
     ) -> Verdict {
         let item = &ready.item;
         let doubtful_since = item.first_attempt_at.filter(|_| item.doubtful);
         let facts = MessageFacts {
             is_too_old_to_resend: doubtful_since.is_some_and(|at| !may_resend(at, self.me.now())),
             is_erased: self.opt_outs.is_erased(ready),
-            has_opted_out,
+            has_left: self.opt_outs.has_left(&item.message),
+            obstacle,
             ..self.message_facts(&item.message, item.window, true)
         };
         verdict(number, &facts)

@@ -98,8 +98,8 @@ impl OptOuts {
         Ok(())
     }
 
-    /// Returns the earlier requests that stored links carry to addresses that lack them. For nearly
-    /// all links, the opt-outs in memory show that there are none.
+    /// Returns the earlier requests that stored links carry to addresses that lack them, and those
+    /// of their moves. For nearly all links, the opt-outs in memory show that there are none.
     #[boxed]
     pub async fn carried_by(
         &self,
@@ -115,7 +115,8 @@ impl OptOuts {
             link.moved_at.is_some() || to.merged(from) != to
         };
         let carried = links.iter().filter(may_carry);
-        let carried = read_all(carried.map(|link| self.missing_at(account, link))).await?;
+        let mut carried = read_all(carried.map(|link| self.missing_at(account, link))).await?;
+        carried.push(self.requests_of_moves(account, links).await?);
         Ok(carried.concat())
     }
 

@@ -1,5 +1,5 @@
 //! Stored requests to stop and resume messages: one row for each, which never expires. Only the
-//! reason of an [imported](super::CONTACT_IMPORT) one can change.
+//! reason of an [imported](super::CONTACT_IMPORT) one, or of a [mark](super::marks), can change.
 
 use std::collections::BTreeSet;
 
@@ -137,6 +137,9 @@ fn kind_of(request: &OptOutRequest) -> u16 {
         Wish::Erase => 1 << 4,
         Wish::PossibleStop(_) => 2 << 4,
         Wish::Dismiss => 3 << 4,
+        Wish::Mark => 4 << 4,
+        Wish::Leave => 5 << 4,
+        Wish::Return => 6 << 4,
     };
     wish | u16::from(request.is_by_person()) << 2 | u16::from(request.is_copy) << 3
 }

@@ -6,13 +6,15 @@ use std::time::Duration;
 use parking_lot::RwLock;
 use zajil_model::id::MessageId;
 use zajil_model::message::{Payload, Purpose};
-use zajil_model::opt_outs::suppression::{Cleared, OptOutRequest, OptOutState, Suppressions};
+use zajil_model::opt_outs::suppression::{
+    Cleared, MarkOverride, Obstacle, OptOutRequest, OptOutState, Suppressions,
+};
 use zajil_model::people::address::Address;
 use zajil_model::time::Timestamp;
 
 /// A change applies at once for all holders of the set.
 #[derive(Debug, Default)]
-pub struct SuppressionSet(RwLock<Suppressions>);
+pub struct SuppressionSet(pub(super) RwLock<Suppressions>);
 
 impl SuppressionSet {
     /// Whether a recipient gets no messages with this purpose.
@@ -20,7 +22,21 @@ impl SuppressionSet {
         self.0.read().suppresses(recipient, purpose)
     }
 
-    /// Like [`Self::suppresses`], without possible opt-outs.
+    pub fn obstacle(&self, recipient: &Address, purpose: Purpose) -> Option<Obstacle> {
+        self.0.read().obstacle(recipient, purpose)
+    }
+
+    pub fn is_marked(&self, person: &Address) -> bool {
+        let all = self.0.read();
+        all.has_marks() && all.consent(person).is_marked()
+    }
+
+    /// Whether marketing waits until the migration has entered the marks of stored contacts.
+    pub fn awaits_marks(&self) -> bool {
+        self.0.read().awaits_marks == Some(true)
+    }
+
+    /// Like [`Self::suppresses`], without possible opt-outs and marks.
     pub fn has_opted_out(&self, recipient: &Address, purpose: Purpose) -> bool {
         self.0.read().has_opted_out(recipient, purpose)
     }
@@ -33,19 +49,39 @@ impl SuppressionSet {
         &self,
         recipient: &Address,
         purpose: Purpose,
+        despite: &MarkOverride,
         message: T,
     ) -> Result<Cleared<T>, T> {
-        self.0.read().clear(recipient, purpose, message)
+        self.0.read().clear(recipient, purpose, despite, message)
     }
 
     pub fn is_erased(&self, address: &Address, stored_at: Timestamp) -> bool {
         self.0.read().is_erased(address, stored_at)
     }
 
-    /// Returns the first time that the erasure of an address does not cover. New messages count as
-    /// stored then, because the clock may not have reached it.
+    /// Returns the first time that the erasure of an address does not cover.
     pub fn after_erasure(&self, address: &Address) -> Option<Timestamp> {
         Some(self.consent(address).erased_at()? + Duration::from_micros(1))
+    }
+
+    /// Returns the first time that neither an erasure of an address covers, nor a move away from it.
+    /// New messages count as stored then, because the clock may not have reached it.
+    pub fn new_since(&self, address: &Address) -> Option<Timestamp> {
+        let consent = self.consent(address);
+        Some(consent.erased_at().max(consent.left_at())? + Duration::from_micros(1))
+    }
+
+    pub fn has_left(&self, address: &Address, stored_at: Timestamp) -> bool {
+        self.0.read().has_left(address, stored_at)
+    }
+
+    /// Whether somebody has left an address, and has not come back.
+    pub fn was_left(&self, address: &Address) -> bool {
+        self.has_left(address, Timestamp::default())
+    }
+
+    pub fn has_move_since(&self, at: Timestamp) -> bool {
+        self.0.read().has_move_since(at)
     }
 
     /// Whether a message has a file whose sender was erased.
@@ -122,6 +158,15 @@ impl SuppressionSet {
     pub(super) fn change_choice(&self, change: impl FnOnce(Option<bool>) -> bool) {
         let choice = &mut self.0.write().sends_while_undecided;
         *choice = Some(change(*choice));
+    }
+
+    pub(super) fn change_wait(&self, change: impl FnOnce(Option<bool>) -> bool) {
+        let awaits = &mut self.0.write().awaits_marks;
+        *awaits = Some(change(*awaits));
+    }
+
+    pub(super) fn has_guesses(&self) -> bool {
+        self.undecided() > 0 || self.0.read().has_marks()
     }
 
     pub(super) fn forget_choice(&self) {

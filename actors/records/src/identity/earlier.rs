@@ -1,12 +1,24 @@
-//! Links in format 2: one row for each address, which also has its opt-ins.
+//! Links in format 2: one row for each address, which also has its opt-ins. And the list of moves up
+//! to format 8.
 
 use serde::Deserialize;
-use zajil_actors_runtime::rows;
+use zajil_actors_runtime::rows::{self, Kept, Personal, TypedTable};
+use zajil_model::id::AccountId;
 use zajil_model::opt_outs::suppression::{OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_model::people::address::Address;
 use zajil_model::people::identity::AddressLink;
-use zajil_model::time::Timestamp;
-use zajil_storage::StoreError;
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{StoreError, Table};
+
+/// The last six digits of the phone numbers that people have left, by the day of the move. Only the
+/// deletion of an account still needs to know these rows.
+pub const ENDINGS: TypedTable<AccountId, (Day, u64), u64> = TypedTable::new(
+    Table::People,
+    "ending of a number that was left",
+    Kept::Forever("few people move"),
+    Personal::No,
+)
+.prefixed("moved");
 
 /// What format 2 stores about an address besides its opt-out.
 #[derive(Debug, Deserialize)]

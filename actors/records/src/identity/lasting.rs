@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use zajil_actors_runtime::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable};
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, PersonKey, Personal, SCAN_ROWS, TypedRow, TypedTable,
+};
 use zajil_model::id::AccountId;
 use zajil_model::people::address::Address;
 use zajil_model::people::identity::AddressLink;
@@ -11,13 +13,13 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
-use super::{Links, earlier, moves};
+use super::{Links, earlier};
 
 /// Leading digits that make a range of numbers: about a country and its carrier.
 const RANGE_DIGITS: u32 = 5;
 
-/// By the address that they lead from, then the one that they lead to and the time of a move. The
-/// row with an empty sort key is that of format 2.
+/// By the address that they lead from, then the one that they lead to and the time of a move. A
+/// move is also stored the other way round. The row with an empty sort key is that of format 2.
 pub const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
     TypedTable::new(
         Table::People,
@@ -54,26 +56,39 @@ impl JoinedRanges {
 pub fn rows_of(account: AccountId, links: &[AddressLink]) -> Vec<RowWrite> {
     let mut rows = Vec::new();
     for link in links {
-        let sort = (PersonKey::of(&link.to), link.moved_at.unwrap_or_default());
-        rows.push(
-            LINKS
-                .row((account, link.from.opt_out_key()), sort)
-                .put(link),
-        );
+        rows.push(row(account, link, [&link.from, &link.to]).put(link));
         let joined = link.from.phone().filter(|_| link.joins_numbers());
         rows.extend(joined.map(|phone| JOINED_RANGES.row(account, range_of(phone)).put(&())));
-        rows.extend(moves::row_of(account, link));
+        rows.extend(link.moved_at.map(|_| arrival_row(account, link).put(link)));
     }
     rows
+}
+
+/// Returns the row of a link under the address that it leads to.
+pub fn arrival_row(account: AccountId, link: &AddressLink) -> TypedRow<AddressLink> {
+    row(account, link, [&link.to, &link.from])
 }
 
 pub(super) async fn delete(
     store: &dyn RowStore,
     account: AccountId,
     address: &Address,
+    left_at: Option<Timestamp>,
 ) -> Result<(), StoreError> {
     for notation in address.notations() {
-        LINKS.delete_partition(store, (account, notation)).await?;
+        let mut scan = LINKS.scan((account, notation.clone()));
+        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+            for link in rows.iter().filter_map(|row| row.value().ok()) {
+                if left_at.is_none() || (link.moved_at.is_some() && link.moved_at <= left_at) {
+                    let forward = row(account, &link, [&link.from, &link.to]);
+                    let both = [forward, arrival_row(account, &link)].map(|row| row.delete());
+                    store.write(both.into()).await?;
+                }
+            }
+        }
+        if left_at.is_none() {
+            LINKS.delete_partition(store, (account, notation)).await?;
+        }
     }
     Ok(())
 }
@@ -95,10 +110,24 @@ pub(super) fn decode(
             links.lasting.extend(person.link(notation));
             links.opt_ins.extend(person.opt_ins(notation));
         } else {
-            links.lasting.push(LINKS.decode(&row.value)?);
+            let link = LINKS.decode(&row.value)?;
+            if link.moved_at.is_some() && link.from.opt_out_key() != notation.opt_out_key() {
+                links.arrivals.push(link);
+            } else {
+                links.lasting.push(link);
+            }
         }
     }
     Ok(())
+}
+
+fn row(
+    account: AccountId,
+    link: &AddressLink,
+    [under, other]: [&Address; 2],
+) -> TypedRow<AddressLink> {
+    let sort = (PersonKey::of(other), link.moved_at.unwrap_or_default());
+    LINKS.row((account, under.opt_out_key()), sort)
 }
 
 fn range_of(phone: Phone) -> u64 {
@@ -129,7 +158,10 @@ mod tests {
             &[b"joined", ONE],
             &[&52_551_u64.to_be_bytes()],
         );
-        let key = rows_of(id(1), &[link]).remove(0).key;
-        assert_key(&key, Table::People, &[ONE, &digits], &[b"MX.1\0", THREE]);
+        let rows = rows_of(id(1), &[link]);
+        let (forward, arrival) = (&rows[0].key, &rows[1].key);
+        assert_key(forward, Table::People, &[ONE, &digits], &[b"MX.1\0", THREE]);
+        let sort: [&[u8]; 2] = [b"+525512340000\0", THREE];
+        assert_key(arrival, Table::People, &[ONE, b"MX.1"], &sort);
     }
 }

@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use zajil_model::time::Timestamp;
 
 use crate::batches::PersonInBatch;
+use crate::causes::Cause;
 use crate::contacts::Contact;
 use crate::inbound::Inbound;
 use crate::instances::InstanceName;
@@ -38,6 +39,16 @@ pub struct PersonDetail {
     /// A reply that probably asks to stop, and waits for your decision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_opt_out: Option<PossibleOptOut>,
+    /// Every reason why the person gets no marketing, apart from the cap. The codes are
+    /// `stopped_by_person`, `marketing_stopped_by_person`, `stopped_by_account`,
+    /// `stopped_until_decision` and `stopped_by_mark`, which names its `columns`. Only messages to
+    /// the contact obey `contact_declined_sms`, `contact_never_asked` and `contact_has_not_agreed`.
+    #[serde(default)]
+    pub no_marketing: Vec<Cause>,
+    /// Id of their contact. `null` also if the contact has left its phone number, and somebody has
+    /// written from this address since. An API key gets the id, and the contact's reasons in `no_marketing`,
+    /// only with `manage_contacts`.
+    pub contact_id: Option<u64>,
     /// Whether the marketing cap of the account would skip a message now, on any of its numbers.
     #[serde(default)]
     pub capped: bool,
@@ -160,11 +171,12 @@ pub struct Erasure {
 /// All that the account holds about a person.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PersonExport {
-    /// The address that you asked for, and those that WhatsApp has reported together with it.
+    /// The address that you asked for, those that WhatsApp has reported together with it, and those
+    /// that the person had before.
     pub addresses: Vec<String>,
     /// Contacts with their phone number.
     pub contacts: Vec<Contact>,
-    /// Opt-outs, opt-ins and erasures.
+    /// Opt-outs, opt-ins, marks and erasures.
     pub requests: Vec<PersonRequest>,
     /// Rows of lists that became no message.
     pub refused_rows: Vec<PersonRow>,
@@ -187,19 +199,21 @@ pub struct PersonExport {
     pub callbacks: Vec<serde_json::Value>,
 }
 
-/// An opt-out, opt-in or erasure.
+/// An opt-out, opt-in, mark or erasure.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PersonRequest {
     /// Phone number or user id.
     pub address: String,
-    /// `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.
+    /// `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, your `dismissal` of one, `mark` for a
+    /// status or tag such as `Blocked`, or `mark_ended`.
+    /// `number_left` and `number_regained` are changes of the phone number that WhatsApp has reported.
     #[schema(value_type = String)]
     pub kind: RequestKind,
     /// The messages that it concerns.
     pub scope: Option<OptOutScope>,
     /// Who asked for it.
     pub source: OptOutSource,
-    /// The reason that you gave.
+    /// The reason that you gave, or the columns of a mark.
     pub reason: Option<String>,
     /// Time of the request.
     pub at: ApiTime,

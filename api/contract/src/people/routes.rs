@@ -8,7 +8,7 @@ use zajil_model::people::phone::Country;
 use super::{Erasure, PersonDetail, PersonExport};
 use crate::page::PageSize;
 use crate::route::Access::KeyOrUser;
-use crate::route::{Grant, about, routes};
+use crate::route::{Grant, Nothing, about, routes};
 
 routes! {
     /// Shows a person.
@@ -32,10 +32,27 @@ routes! {
         reference: "People" [200 = "The person, with a page of their messages."],
     }
 
+    /// Ends a person's mark.
+    ///
+    /// A status or tag such as `Blocked` then stops their marketing no longer, and is removed from
+    /// their contact. Opt-outs stay. The response is 409 if the person has no mark.
+    UnmarkPerson {
+        unmark_person: DELETE "/people/{address}/marks",
+        access: KeyOrUser(Grant::CONTACTS, Admin),
+        audit: PersonUnmarked,
+        path: [address: String = (about::ADDRESS) (example "+966501234567")],
+        query: [country: Country = (about::COUNTRY)],
+        returns: Nothing,
+        message: "Mark ended",
+        reference: "People" [200 = "The mark has ended."],
+    }
+
     /// Erases a person.
     ///
     /// Cancels their waiting messages, and removes their messages, files, contact and rows from all
     /// responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.
+    ///
+    /// It includes what happened at a former phone number before the person left it.
     ErasePerson {
         erase_person: DELETE "/people/{address}",
         access: KeyOrUser(Grant::CONTACTS.for_all_instances(), Admin),
@@ -52,6 +69,9 @@ routes! {
     }
 
     /// Exports all that the account holds about a person.
+    ///
+    /// If a person has changed their phone number, ask for the new one. The export of the old one has
+    /// only what came after the move.
     ///
     /// An API key needs `manage_contacts` and `read_messages`, for all numbers.
     ExportPerson {

@@ -67,7 +67,7 @@ words! {
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
         MissingPermission, PaymentRequired, Dropped, MarketingCap, AlreadySent, ContactDeleted,
         LeftGroup, Excluded, OutcomeChanged, TemplateEdited, NoConsent, NotInFilter,
-        InvalidValues, NewerMarketing,
+        InvalidValues, NewerMarketing, RecipientMoved,
     }
     /// What is wrong with the delivery of a number.
     FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }
@@ -155,6 +155,7 @@ words! {
         InstanceWaitSkipped = "instance.wait_skipped",
         KeyCreated = "key.created", KeyRevoked = "key.revoked", KeyRotated = "key.rotated",
         PersonErased = "person.erased", PersonExported = "person.exported",
+        PersonUnmarked = "person.unmarked",
         RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
         RestoreConfirmed = "restore.confirmed",
         StopButtonDeclared = "stop_button.declared", StopButtonRemoved = "stop_button.removed",
@@ -230,7 +231,9 @@ words! {
     /// What a person has asked for.
     RequestKind {
         OptOut = "opt_out", OptIn = "opt_in", Erasure = "erasure",
-        PossibleOptOut = "possible_opt_out", Dismissal = "dismissal",
+        NumberLeft = "number_left", NumberRegained = "number_regained",
+        PossibleOptOut = "possible_opt_out", Dismissal = "dismissal", Mark = "mark",
+        MarkEnded = "mark_ended",
     }
     StoreKind { Embedded = "embedded", Cql = "cql" }
     /// What messages wait for, more exactly than a `WaitReason`.
@@ -243,7 +246,7 @@ words! {
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
         AudienceCheck = "audience_check", ClockJump = "clock_jump",
         RecipientsMissing = "recipients_missing", ValuesInvalid = "values_invalid",
-        ContactsUnread = "contacts_unread",
+        ContactsUnread = "contacts_unread", Migration = "migration",
         DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
         Node = "node", Retry = "retry", CallbackRepeats = "callback_repeats",
     }

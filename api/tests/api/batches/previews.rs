@@ -1,12 +1,10 @@
 //! Tests that a preview shows what the person will get, and that uploads give the same warnings.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
-use zajil_transport::TransportEvent;
 
-use crate::batches::audiences::{batch, create, join_group, take};
+use crate::batches::audiences::batch;
 use crate::lists::{preview, send};
+use crate::people::moves::announce_move;
 use crate::support::{TestResponse, TestServer};
 
 const ORDERS: &str = "phone,link\n+966501110001,https://shop.example/o/4711\n\
@@ -158,21 +156,7 @@ async fn only_duplicates_with_another_text_cause_a_warning() {
     }
 }
 
-/// Reports Meta's notice that a person has changed their addresses, `age` seconds ago.
-async fn announce_move(server: &TestServer, old: Value, new: Value, age: u64) {
-    let instances = server.engine.directory().instances(server.account, None, 1);
-    let instance = instances.await.unwrap().remove(0);
-    let at = server.engine.clock().now() - Duration::from_secs(age);
-    let notice = json!({
-        "channel_id": format!("move {age}"), "sender": old, "at": at, "kind": "system",
-        "moved_to": new,
-    });
-    let event = TransportEvent::Inbound(serde_json::from_value(notice).unwrap());
-    let stored = server.engine.callbacks().store(&instance, vec![event]);
-    stored.await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn person_who_has_moved_is_named_with_their_present_number() {
     let server = TestServer::new().await;
     let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });
@@ -195,37 +179,4 @@ async fn person_who_has_moved_is_named_with_their_present_number() {
     assert_eq!(moved_to().await, "+966501110008");
     server.delete("/people/+966501110008").await;
     assert_ne!(moved_to().await, "+966501110008");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn export_of_a_left_number_warns_of_two_owners() {
-    let server = TestServer::new().await;
-    let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });
-    announce_move(&server, phone(1), phone(7), 50).await;
-
-    for (last, warns) in [(1, true), (2, false)] {
-        let export = server
-            .get(&format!("/people/+96650111000{last}/export"))
-            .await;
-
-        assert_eq!(export.status, 200);
-        assert_eq!(export.has_cause("export_may_mix_people"), warns);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn contact_from_before_a_move_is_refused() {
-    let server = TestServer::new().await;
-    let phone = |last: u64| json!({ "phone": 966_501_110_000 + last });
-    announce_move(&server, phone(2), phone(8), 50).await;
-    join_group(&server, "+966501110001", "Sara", 1).await;
-    join_group(&server, "+966501110002", "Next owner", 1).await;
-    announce_move(&server, phone(1), phone(7), 0).await;
-    let id = create(&server, batch("Hi")).await;
-
-    let taken = take(&server, id, json!({ "group_id": 1 })).await;
-
-    assert_eq!([&taken.data()["taken"], &taken.data()["refused"]], [1, 1]);
-    let refused = server.get(&format!("/batches/{id}/refused.csv")).await.text;
-    assert!(refused.contains("+966501110001"), "{refused}");
 }

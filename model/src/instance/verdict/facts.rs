@@ -7,6 +7,7 @@ use crate::batch::turn::brake::BrakeCause;
 use crate::instance::hold::Hold;
 use crate::instance::pace::CapWait;
 use crate::message::refusal::Reason;
+use crate::opt_outs::suppression::Obstacle;
 use crate::time::Timestamp;
 
 /// Facts that concern all messages of a number.
@@ -72,13 +73,17 @@ pub struct MessageFacts<'a> {
     /// An earlier attempt has no outcome, and the channel would no longer detect a repetition.
     pub is_too_old_to_resend: bool,
     pub is_erased: bool,
-    pub has_opted_out: bool,
+    /// The person for whom the message was meant has left its phone number.
+    pub has_left: bool,
+    pub obstacle: Option<Obstacle>,
     /// The message has crashed the actor repeatedly.
     pub is_poison: bool,
     /// The hold that affects the message, unless it is the trial.
     pub hold: Option<&'a Hold>,
     /// The message is marketing, callbacks have stopped, and it is not the trial.
     pub awaits_callbacks: bool,
+    /// The message is marketing, and the migration has still to enter the marks of contacts.
+    pub awaits_marks: bool,
     /// It is a row of a batch, and the clock is in doubt.
     pub awaits_clock: bool,
     /// The message is marketing, and missed STOPs may be repeated until this time.

@@ -4,11 +4,16 @@
 //! two, so any order and any repetition of the same requests give the same result. That is why
 //! nodes need neither a lock nor a conditional write to agree.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::OptOutScope;
 use super::request::{OptOutRequest, Wish};
+use super::{Mark, OptOutScope};
 use crate::time::Timestamp;
+
+/// For how long Meta repeats a notice. No phone number gets a new owner that soon.
+const NOTICE_DELAY: Duration = Duration::from_hours(7 * 24);
 
 /// The person and the account opt out independently: neither can lift the entry of the other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +28,11 @@ pub struct OptOutState {
     /// The id of its reply, or 0.
     #[serde(default)]
     reply: u64,
+    #[serde(default)]
+    pub mark: Mark,
+    /// The latest move away from the phone number, or the return to it.
+    #[serde(default)]
+    left: Latest,
 }
 
 /// The latest wishes of one author.
@@ -47,6 +57,10 @@ impl OptOutState {
             if let Wish::PossibleStop(Some(reply)) = request.wish {
                 consent.reply = reply.get();
             }
+        } else if request.wish == Wish::Mark {
+            consent.mark = Mark::of(request);
+        } else if matches!(request.wish, Wish::Leave | Wish::Return) {
+            consent.left = Latest::new(request.at, request.wish == Wish::Leave);
         } else if request.is_by_person() {
             consent.person = wishes;
         } else {
@@ -69,12 +83,18 @@ impl OptOutState {
             erased: self.erased.max(other.erased),
             possible,
             reply,
+            mark: self.mark.max(other.mark),
+            left: self.left.max(other.left),
         }
     }
 
     /// Returns the messages that the address does not get, if any.
     pub fn scope(self) -> Option<OptOutScope> {
         self.person.scope().max(self.account.scope())
+    }
+
+    pub fn is_marked(self) -> bool {
+        self.mark.digest().is_some()
     }
 
     /// Whether more is stopped now than `remaining`, which an earlier lift of an opt-out had left.
@@ -92,13 +112,15 @@ impl OptOutState {
         is_open.then(|| self.possible.at())
     }
 
-    pub(super) const fn fields(&mut self) -> [&mut u64; 7] {
+    pub(super) const fn fields(&mut self) -> [&mut u64; 9] {
         let Self {
             person,
             account,
             erased,
             possible,
             reply,
+            mark,
+            left,
         } = self;
         [
             &mut person.all.0,
@@ -108,6 +130,8 @@ impl OptOutState {
             &mut erased.0,
             &mut possible.0,
             reply,
+            &mut mark.0,
+            &mut left.0,
         ]
     }
 
@@ -123,6 +147,29 @@ impl OptOutState {
     /// Returns the time up to which the data of the address is erased.
     pub fn erased_at(self) -> Option<Timestamp> {
         self.erased.is_stop().then(|| self.erased.at())
+    }
+
+    /// Returns the time up to which the phone number meant somebody who has left it.
+    pub fn left_at(self) -> Option<Timestamp> {
+        self.left.is_stop().then(|| self.left.at())
+    }
+
+    /// Returns the request to store, if it is news that the phone number was left at `moved_at`, or
+    /// that nobody has left it for good. A move counts from when it becomes known, because whoever
+    /// has used the phone number until then meant its former owner.
+    pub fn news_of_move(
+        self,
+        moved_at: Option<Timestamp>,
+        now: Timestamp,
+    ) -> Option<(Wish, Timestamp)> {
+        let (wish, at) = match moved_at {
+            Some(at) if self.left_at() < moved_at => {
+                (Wish::Leave, now.clamp(at, at + NOTICE_DELAY))
+            }
+            None if self.left.is_stop() => (Wish::Return, now),
+            _ => return None,
+        };
+        Some((wish, at.max(self.left.at() + Duration::from_micros(1))))
     }
 
     /// Whether a request is a stop, and the latest wish of its author for its scope.
@@ -151,7 +198,12 @@ impl Wishes {
             Wish::Stop(OptOutScope::Marketing) => (none, stop),
             Wish::Start(OptOutScope::All) => (start, start),
             Wish::Start(OptOutScope::Marketing) => (none, start),
-            Wish::Erase | Wish::PossibleStop(_) | Wish::Dismiss => (none, none),
+            Wish::Erase
+            | Wish::PossibleStop(_)
+            | Wish::Dismiss
+            | Wish::Mark
+            | Wish::Leave
+            | Wish::Return => (none, none),
         };
         Self { all, marketing }
     }

@@ -28,6 +28,12 @@ pub enum Wish {
     PossibleStop(Option<MessageId>),
     /// The account has found that the earlier replies do not ask to stop.
     Dismiss,
+    /// Sets the [marked](super::Mark) columns to those in the reason.
+    Mark,
+    /// The person has left the phone number. Stops what was addressed up to the time of the request.
+    Leave,
+    /// The person who has left the phone number has it again.
+    Return,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! `zajil person`: shows, exports or erases the data of one person.
+//! `zajil person`: shows, exports or erases the data of one person, or ends their mark.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use zajil_contract::opt_outs::Suppression;
 use zajil_contract::page::MAX_PER_PAGE;
 use zajil_contract::people::{
     ErasePerson, Erasure, ExportPerson, GetPerson, PersonDetail, PersonMessage, ReplyWindow,
+    UnmarkPerson,
 };
 use zajil_contract::route::Call;
 use zajil_contract::time::ApiTime;
@@ -58,8 +59,8 @@ const ERASED: &[Column<Erasure>] = columns! { |erasure|
 /// Subcommands of `zajil person`.
 #[derive(Debug, Subcommand)]
 pub enum PersonAction {
-    /// Show a person's opt-outs, open 24-hour windows and latest messages. The messages are listed
-    /// oldest first.
+    /// Show a person's opt-outs, open 24-hour windows and latest messages, and why they get no
+    /// marketing. The messages are listed oldest first.
     #[command(after_help = examples(&[
         "zajil person show +966501234567",
         "zajil person show +966501234567 --campaign guests",
@@ -76,6 +77,10 @@ pub enum PersonAction {
         #[arg(long)]
         campaign: Option<String>,
     },
+    /// End a person's mark, so that a status or tag such as `Blocked` no longer stops their
+    /// marketing. That status or tag is also removed from their contact. Opt-outs stay.
+    #[command(after_help = examples(&["zajil person unmark +966501234567"]))]
+    Unmark(Person),
     /// Export all data that the account has about a person, as JSON.
     #[command(after_help = examples(&["zajil person export +966501234567 sara.json"]))]
     Export {
@@ -127,18 +132,14 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
             let (person, value) = read(&client, call, limit as usize).await?;
             output::print_either(&value, &describe(person), json)?;
         }
+        PersonAction::Unmark(Person { address, country }) => {
+            let call = UnmarkPerson::call(&address).country(country);
+            client.call(call).await?;
+            output::print_done(&format!("the mark of {address} has ended"), json)?;
+        }
         PersonAction::Export { person, file } => {
-            let lookup = GetPerson::call(person.address.clone()).country(person.country.clone());
             let call = ExportPerson::call(person.address).country(person.country);
             download(&client, call, file.as_deref(), Readers::Owner).await?;
-            // The export is done, also if the key may not look people up.
-            let found = client.call(lookup).await;
-            if found.is_ok_and(|reply| reply.data.moved_to.is_some()) {
-                output::warning(
-                    "a person has left this phone number, so the export may also have the data of \
-                     its next owner: read its `warnings` before you pass it on",
-                );
-            }
         }
         PersonAction::Erase { person, yes } => {
             let question = format!("Erase {}? This cannot be undone.", person.address);
@@ -154,9 +155,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
             if !erasure.data.opted_out && !json {
                 // The erasure is done, also if the key may not look people up.
                 let found = client.call(lookup).await.ok();
-                let possible = found.and_then(|reply| reply.data.possible_opt_out);
-                let reaching = if possible.is_some_and(|possible| possible.stops_marketing) {
-                    "a possible opt-out stops marketing, but service messages"
+                let reaching = if found.is_some_and(|reply| !reply.data.no_marketing.is_empty()) {
+                    "a mark or a possible opt-out stops marketing, but service messages"
                 } else {
                     "new messages"
                 };
@@ -226,6 +226,9 @@ fn describe(person: PersonDetail) -> String {
     } else {
         ""
     };
+    let reasons = person.no_marketing.iter();
+    let reasons = reasons.map(|reason| format!("marketing  stopped: {}\n", shown(&reason.message)));
+    let reasons = String::from_iter(reasons);
     let moved = person.moved_to.as_ref();
     let moved = moved.map_or_default(|new| format!("moved to   {}\n", shown(new)));
     let windows = joined(person.windows.iter().map(window).collect());
@@ -235,7 +238,7 @@ fn describe(person: PersonDetail) -> String {
         messages => output::table(messages, MESSAGE_COLUMNS),
     };
     format!(
-        "addresses  {}\n{moved}opted out  {}\nwindow     {}\n{capped}{campaign}\n{messages}",
+        "addresses  {}\n{moved}opted out  {}\nwindow     {}\n{reasons}{capped}{campaign}\n{messages}",
         shown(&person.addresses),
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),
@@ -315,6 +318,7 @@ mod tests {
             "opt_outs": [
                 {"phone_number": "SA.1", "scope": "all", "source": "reply", "created_at": at(noon)},
             ],
+            "no_marketing": [{ "code": "stopped_by_mark", "values": {}, "message": "Marked." }],
             "windows": [],
             "messages": [message(2, "\u{1b}[31mSTOP\n", noon, None), message(1, "Hello", noon, None)],
         }));
@@ -323,7 +327,8 @@ mod tests {
 
         let head = "addresses  +966501234567, SA.1\nopted out  all, by reply at 2027-01-15 12:00";
         assert!(shown.starts_with(head), "{shown}");
-        assert!(shown.contains("\nwindow     closed\n"), "{shown}");
+        let end = "\nwindow     closed\nmarketing  stopped: Marked.\n";
+        assert!(shown.contains(end), "{shown}");
         assert!(shown.find("Hello").unwrap() < shown.find("\\u{1b}[31mSTOP\\n").unwrap());
     }
 

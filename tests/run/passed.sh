@@ -14,7 +14,7 @@ DATA_OF_RUST_TESTS="$DATA_AND_SCRIPTS :!tests/console"
 # Prints what a test program reads from the checkout: FOLDER/NAME
 files_read_by() {
   case $1 in
-    console/unit | model/unit | node/node | tests/interop | tests/repository/repository)
+    api/api | console/unit | model/unit | node/node | tests/interop | tests/repository/repository)
       echo "$ALL_FILES"
       ;;
     *) echo "$DATA_OF_RUST_TESTS" ;;

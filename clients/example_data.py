@@ -201,6 +201,11 @@ def wholesaler(scene: Scene) -> None:
     scene.account.post("/contacts", contact)
 
 
+def blocked_contact(scene: Scene) -> None:
+    contact = {"phone_number": SARA, "columns": {"Status": "Blocked"}}
+    scene.account.post("/contacts", contact)
+
+
 def own_account(scene: Scene) -> None:
     scene.example.body["account_id"] = scene.account.headers["X-Account"]
 
@@ -272,5 +277,6 @@ NEEDS: dict[str, list[Need]] = {
     "suspend_managed_account": [other_account],
     "test_batch": [rows],
     "test_draft": [draft_list],
+    "unmark_person": [blocked_contact],
     "update_managed_account": [other_account],
 }

@@ -20,6 +20,7 @@ use crate::call::router::Router;
 use crate::call::{Call, Reply};
 use crate::edge::error::{Answer, ApiError};
 
+mod by_person;
 mod doubtful;
 mod export;
 mod import;
@@ -31,6 +32,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(list_suppressions)
         .serve(create_suppression)
         .serve(delete_suppression)
+        .serve(by_person::list_opted_out_people)
         .serve(doubtful::list_doubtful_opt_outs)
         .serve(doubtful::lift_doubtful_opt_out)
         .serve(export::export_suppressions)

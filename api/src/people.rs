@@ -38,6 +38,7 @@ use crate::state::ApiState;
 mod by_sending;
 mod erase;
 mod export;
+pub(crate) mod no_marketing;
 mod shared_callbacks;
 mod unseen;
 
@@ -49,6 +50,7 @@ const LATEST_MESSAGES: usize = 50;
 pub(crate) fn serve(router: &mut Router) {
     router
         .serve(get_person)
+        .serve(no_marketing::unmark_person)
         .serve(erase::erase_person)
         .serve(export::export_person);
 }
@@ -95,8 +97,21 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         let found = left_out::of_person(call, id, &search.addresses, contacts.first());
         batch = Some(Box::pin(found).await?);
     }
+    let set = call.opt_outs().list().suppressions(account).await?;
+    let is_outdated = |contact: &Contact| {
+        let left_at = set.consent(&contact.phone.into()).left_at();
+        let is_here = |from: Address| from.consent_key() == address.consent_key();
+        let wrote_since = |InboundRecord { message, .. }: &InboundRecord| {
+            let mut sender = message.sender.addresses();
+            Some(message.at) > left_at && message.is_by_person() && sender.any(is_here)
+        };
+        left_at >= Some(contact.has_phone_since()) && latest.iter().any(wrote_since)
+    };
+    let contact = contacts.first().filter(|own| !is_outdated(own));
     Ok(PersonDetail {
         batch,
+        no_marketing: Box::pin(no_marketing::reasons(call, &address, contact, false)).await?,
+        contact_id: contact.map(|contact| contact.id.get()),
         name: name_among(contacts, named),
         group_ids: groups.into_iter().collect(),
         moved_to: Box::pin(new_address(call, &address)).await?,

@@ -98,6 +98,7 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/messages/{id}/cancel" messages::cancel;
     VIEWER GET  "/people/{address}" people::show;
     SENDER POST "/people/{address}/answer" people::answer;
+    ADMIN  POST "/people/{address}/unmark" people::unmark;
     ADMIN  POST "/people/{address}/export" people::export;
     ADMIN  POST "/people/{address}/erase" people::erase;
 

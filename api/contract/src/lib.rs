@@ -69,6 +69,7 @@ pub const ROUTES: &[&[&route::RouteInfo]] = &[
     messages::ROUTES,
     operations::ROUTES,
     opt_outs::ROUTES,
+    opt_outs::by_person::ROUTES,
     opt_outs::doubtful::ROUTES,
     opt_outs::possible::ROUTES,
     overview::ROUTES,

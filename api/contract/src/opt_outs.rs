@@ -18,9 +18,11 @@ use crate::validate::request_body;
 use crate::validate::values::{Text, WrittenAddress, choice};
 use crate::words::{self, OptOutSource};
 
+pub mod by_person;
 pub mod doubtful;
 pub mod possible;
 
+pub use by_person::*;
 pub use doubtful::*;
 pub use possible::*;
 
@@ -92,7 +94,7 @@ routes! {
     ///
     /// The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have
     /// entered before keep their entry, so an interrupted import can be repeated. After a 201
-    /// response, none of the recipients gets a message of the given `scope` any more.
+    /// response, none of the recipients gets a message of their `scope` any more.
     ///
     /// A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows
     /// that say no.
@@ -104,7 +106,7 @@ routes! {
         repeatable: true,
         audit: SuppressionCreated,
         query: [
-            scope: OptOutScope = "What the recipients opt out of. Default: all",
+            scope: OptOutScope = (SCOPE_OF_IMPORT),
             reason: Text<0, MAX_REASON> = "Reason for the opt-outs, for your records",
             recipient_column: ListName = (about::LIST_COLUMN),
             only: Conditions = (about::ONLY),
@@ -136,7 +138,7 @@ routes! {
         repeatable: true,
         no_audit: ChangesNothing,
         query: [
-            scope: OptOutScope = "What the recipients opt out of. Default: all",
+            scope: OptOutScope = (SCOPE_OF_IMPORT),
             recipient_column: ListName = (about::LIST_COLUMN),
             only: Conditions = (about::ONLY),
             worksheet: ListName = (about::WORKSHEET),
@@ -157,6 +159,9 @@ routes! {
 }
 
 pub const MAX_REASON: usize = 255;
+
+const SCOPE_OF_IMPORT: &str = "What the recipients opt out of. Default: `marketing` for a no in a \
+    column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows";
 
 /// A recipient who opted out.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]

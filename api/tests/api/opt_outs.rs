@@ -10,6 +10,8 @@ use zajil_transport::TransportEvent;
 use crate::lists::preview;
 use crate::support::{TestResponse, TestServer, text};
 
+mod by_person;
+mod bystanders;
 mod choices;
 mod keywords;
 mod lifts;

@@ -16,6 +16,7 @@ use zajil_contract::words::{MessagePriority, MessageType, Status};
 
 use super::composer::{Composer, parameter};
 use super::numbers::{NumberChoice, SIMULATOR, transport_used};
+use super::people::{addressee, ask_again};
 use super::templates;
 use crate::failure::{Failure, Outcome};
 use crate::security::own_page;
@@ -131,7 +132,7 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn send(visit: &Visit) -> Outcome {
-    super::people::ask_again(visit, Box::pin(send_composed(visit)).await).await
+    ask_again(visit, Box::pin(send_composed(visit)).await).await
 }
 
 pub(crate) async fn cancel(visit: &Visit) -> Outcome {
@@ -175,7 +176,8 @@ async fn templates_used(
 async fn send_composed(visit: &Visit) -> Outcome {
     let composer = Composer::submitted(visit).await?;
     let (api, form) = (visit.api(), &visit.form);
-    let (instance, recipient) = (form.text("instance"), form.text("recipient"));
+    let instance = form.text("instance");
+    let (recipient, contact) = addressee(visit, composer.template.is_some()).await?;
     let file = composer.file.as_ref().map(|file| file.id);
     if let Some(template) = &composer.template {
         let names = composer.variables().into_iter();
@@ -184,6 +186,7 @@ async fn send_composed(visit: &Visit) -> Outcome {
         let message = TemplateRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .contact_id(contact)
             .last_seen_id(form.number("last_seen_id"))
             .name(&template.name)
             .language(&template.language)
@@ -194,6 +197,7 @@ async fn send_composed(visit: &Visit) -> Outcome {
         let message = MediaRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .contact_id(contact)
             .last_seen_id(form.number("last_seen_id"))
             .media_id(id)
             .caption(form.optional("content"));
@@ -203,6 +207,7 @@ async fn send_composed(visit: &Visit) -> Outcome {
         let message = TextRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .contact_id(contact)
             .last_seen_id(form.number("last_seen_id"))
             .content(form.optional("content"));
         let reply = api.call(SendMessage::call(message)).await?;

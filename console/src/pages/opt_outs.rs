@@ -2,17 +2,19 @@
 
 use askama::Template;
 use zajil_client::Client;
+use zajil_contract::causes::code;
 use zajil_contract::opt_outs::{
     CreateSuppression, DeleteSuppression, DoubtfulOptOut, ExportSuppressions, LiftDoubtfulOptOut,
-    LiftedOptOut, ListDoubtfulOptOuts, ListSuppressions, NewSuppression, Suppression,
+    LiftedOptOut, ListDoubtfulOptOuts, ListOptedOutPeople, NewSuppression, OptedOutPeople,
+    OptedOutPerson, Suppression,
 };
-use zajil_contract::people::GetPerson;
 use zajil_contract::words::{OptOutScope, OptOutSource};
 
 use crate::failure::Outcome;
 use crate::view::OrEmpty;
+use crate::view::counts::Quantity;
 use crate::view::notice::Notice;
-use crate::view::paging::Page;
+use crate::view::paging::{Page, ROWS};
 use crate::visit::Visit;
 
 const LIST: &str = "/console/opt-outs";
@@ -21,7 +23,7 @@ const LIST: &str = "/console/opt-outs";
 #[template(path = "contacts/opt_outs.html")]
 struct ListPage<'a> {
     visit: &'a Visit,
-    page: Page<Suppression>,
+    page: OptedOutPeople,
     /// The search is no phone number, so an empty list says nothing about the person.
     is_unreadable: bool,
 }
@@ -34,31 +36,28 @@ struct DoubtfulPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    // The list has no search, but a person has their opt-outs.
-    let (page, is_unreadable) = match visit.form.optional("search") {
-        None => {
-            let call = ListSuppressions::call().source(visit.form.optional("source"));
-            (visit.list(call).await?, false)
-        }
-        Some(address) => {
-            let call = GetPerson::call(address).country(visit.form.optional("country"));
-            let person = visit.api().find(call.per_page(1)).await?;
-            let is_unreadable = person.is_none();
-            let rows = person.map_or_default(|person| person.opt_outs);
-            (
-                Page {
-                    rows,
-                    next_cursor: None,
-                },
-                is_unreadable,
-            )
-        }
+    let call = ListOptedOutPeople::call()
+        .source(visit.form.optional("source"))
+        .address(visit.form.optional("search"))
+        .country(visit.form.optional("country"))
+        .cursor(visit.form.optional("cursor"))
+        .per_page(ROWS);
+    let page = if visit.form.has("search") {
+        visit.api().find(call).await?
+    } else {
+        Some(visit.get(call).await?)
     };
     visit.render(&ListPage {
         visit,
-        page,
-        is_unreadable,
+        is_unreadable: page.is_none(),
+        page: page.unwrap_or_default(),
     })
+}
+
+/// Whether the account has an entry of its own for the person.
+fn is_removable(person: &OptedOutPerson) -> bool {
+    let mut sources = person.opt_outs.iter().map(|entry| &entry.source);
+    sources.any(|source| !matches!(source, OptOutSource::Reply | OptOutSource::Channel))
 }
 
 /// Hides a stored reason that is only the time of an import of contacts.
@@ -88,7 +87,14 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     let call = DeleteSuppression::call(&visit.id);
-    visit.submit(call, "delete", LIST).await
+    let stays = [code::OWN_OPT_OUT, code::DOUBTFUL_OPT_OUT];
+    match visit.submit(call, "delete", LIST).await {
+        // The entry is removed, and the dialog has said that the person's own opt-out stays.
+        Err(failure) if stays.iter().any(|code| failure.cause(code).is_some()) => {
+            Notice::of_warnings(visit, Vec::new(), "delete", LIST).answer()
+        }
+        outcome => outcome,
+    }
 }
 
 pub(crate) async fn doubtful(visit: &Visit) -> Outcome {

@@ -1,4 +1,4 @@
-//! The page of one person: the conversation, an answer, and their export and erasure.
+//! The page of one person: the conversation, an answer, their mark, their export and erasure.
 
 mod conversation;
 mod unseen;
@@ -8,7 +8,7 @@ use zajil_client::Client;
 use zajil_contract::batches::PersonInBatch;
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::media::{GetMediaContent, UploadMedia};
-use zajil_contract::people::{ErasePerson, ExportPerson, GetPerson};
+use zajil_contract::people::{ErasePerson, ExportPerson, GetPerson, UnmarkPerson};
 use zajil_contract::route::encoded;
 use zajil_contract::sends::{MediaRequest, SendMedia, SendMessage, TextRequest};
 
@@ -55,6 +55,31 @@ pub(crate) async fn answer(visit: &Visit) -> Outcome {
     ask_again(visit, Box::pin(send_answer(visit)).await).await
 }
 
+/// Returns the `recipient` or the `contact_id` for the message of a form.
+///
+/// A contact is addressed by its id, so that the API obeys its answers, and refuses a phone number
+/// that it has left. Only a template can be marketing. So other messages keep their address unless
+/// the person has moved, because a reply belongs into the chat in which the person wrote.
+pub(super) async fn addressee(
+    visit: &Visit,
+    is_template: bool,
+) -> Result<(Option<&str>, Option<u64>), Failure> {
+    let Some(recipient) = visit.form.optional("recipient") else {
+        return Ok((None, None));
+    };
+    let call = GetPerson::call(recipient.trim()).per_page(1);
+    let person = visit.api().find(call).await?;
+    let person = person.filter(|person| is_template || person.moved_to.is_some());
+    let contact = person.and_then(|person| person.contact_id);
+    Ok((contact.is_none().then_some(recipient), contact))
+}
+
+pub(crate) async fn unmark(visit: &Visit) -> Outcome {
+    let next = format!("/console/people/{}", encoded(&visit.id));
+    let call = UnmarkPerson::call(&visit.id);
+    visit.submit(call, "mark_ended", &next).await
+}
+
 /// A POST, because it writes to the audit log.
 pub(crate) async fn export(visit: &Visit) -> Outcome {
     visit.api().download(ExportPerson::call(&visit.id)).await
@@ -79,11 +104,13 @@ async fn send_answer(visit: &Visit) -> Outcome {
         format!("/console/people/{}", encoded(&visit.id)),
     );
     let next = form.optional("back").map_or(&*own, own_page);
-    let (instance, recipient) = (form.optional("instance"), form.optional("recipient"));
+    let (instance, (recipient, contact)) =
+        (form.optional("instance"), addressee(visit, false).await?);
     if let Some(id) = Box::pin(store_attachment(visit)).await? {
         let message = MediaRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .contact_id(contact)
             .last_seen_id(form.number("last_seen_id"))
             .media_id(id)
             .caption(form.optional("content"));
@@ -101,6 +128,7 @@ async fn send_answer(visit: &Visit) -> Outcome {
     let message = TextRequest::fields()
         .instance(instance)
         .recipient(recipient)
+        .contact_id(contact)
         .last_seen_id(form.number("last_seen_id"))
         .content(form.optional("content"));
     visit.submit(SendMessage::call(message), "send", next).await

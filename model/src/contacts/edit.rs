@@ -1,7 +1,7 @@
 //! Changes the fields and columns of one contact, and keeps its stop marks in step with them.
 
 use super::{Contact, ContactChange, LABEL, NAME, check_texts};
-use crate::contacts::column::consent::AskedColumns;
+use crate::contacts::column::consent::{Answers, AskedColumns};
 use crate::contacts::column::{Columns, are_same};
 use crate::problem::{self, Problem};
 
@@ -33,6 +33,16 @@ impl ContactChange {
         }
     }
 
+    /// Returns the marks among the texts of the change.
+    pub(super) fn marks(&self) -> Answers {
+        let label = self
+            .label
+            .iter()
+            .flatten()
+            .map(|text| (LABEL, text.as_str()));
+        Answers::default().with_marks_of(&mut label.chain(self.columns.iter()))
+    }
+
     pub(super) fn apply(&self, contact: &mut Contact) -> Result<(), Problem> {
         if let Some(phone) = self.phone {
             contact.phone = phone;
@@ -58,6 +68,7 @@ impl Contact {
             return Err(problem::column_does_not_fit(column, Columns::MAX_BYTES).at("columns"));
         }
         self.follow_columns(&before, change);
+        self.answers.end_assumed_noes(change);
         Ok(())
     }
 
@@ -91,7 +102,7 @@ impl Contact {
 
     /// Removes every stored no. A no to SMS goes too, because it would otherwise take the place of
     /// a lifted no.
-    pub(super) fn lift_answers(&mut self, asked: &AskedColumns) {
+    pub fn lift_answers(&mut self, asked: &AskedColumns) {
         let before = self.answers.clone();
         self.answers.lift_all();
         self.answers.remove_lifted_cells(&before, &mut self.columns);
@@ -106,11 +117,31 @@ impl Contact {
         }
     }
 
+    /// Returns the marks that belong beside the opt-outs.
+    pub fn lasting_marks(&self) -> Answers {
+        self.answers
+            .lasting_marks(&mut self.cells(), &self.imported_marks)
+    }
+
+    /// Ends the lasting marks. Their words leave the cells, or they would mark the person again.
+    pub(crate) fn end_marks(&mut self) {
+        let answers = &self.answers;
+        let cells = self.columns.iter();
+        let cells = cells.map(|(name, text)| (name, answers.unmarked(name, text)));
+        self.columns = cells.filter(|(_, text)| !text.is_empty()).collect();
+        let label = self.label.take().map(|text| answers.unmarked(LABEL, &text));
+        self.label = label.filter(|text| !text.is_empty());
+        self.answers.forget_lasting_marks();
+    }
+
     /// Keeps the stop marks of another contact of the same person in force.
     pub fn keep_marks_of(&mut self, other: &Self) {
-        let theirs = other.answers.with_marks_of(&mut other.cells());
+        self.keep_marks(&other.answers.with_marks_of(&mut other.cells()));
+    }
+
+    pub(super) fn keep_marks(&mut self, marks: &Answers) {
         let mut answers = std::mem::take(&mut self.answers);
-        answers.keep_unstored_marks(&theirs, &mut self.cells());
+        answers.keep_unstored_marks(marks, &mut self.cells());
         self.answers = answers;
     }
 }

@@ -47,7 +47,11 @@ fn documented_rank(method: &str, path: &str) -> usize {
             | ["numbers", _, _]
             | ["numbers", "new"],
         )
-        | (_, [.., "export" | "export.csv" | "erase"] | ["templates" | "opt-outs", .., "delete"])
+        | (
+            _,
+            [.., "export" | "export.csv" | "erase" | "unmark"]
+            | ["templates" | "opt-outs", .., "delete"],
+        )
         | (
             "POST",
             ["settings", "account" | "consent" | "prices" | "rules"] | ["opt-outs", "doubtful"],

@@ -9,10 +9,10 @@ use zajil_tasks::boxed;
 use super::{OptOutList, OptOutPage};
 
 /// Number of addresses that are read at a time.
-const STEP: usize = 250;
+pub(super) const STEP: usize = 250;
 
 /// Number of addresses that one request searches: about a second with a database.
-const MAX_SEARCHED: usize = 5_000;
+pub(super) const MAX_SEARCHED: usize = 5_000;
 
 impl OptOutList {
     /// Like [`Self::page`], but the page may be short even if more follow. Its total is that of all

@@ -93,8 +93,13 @@ impl OptOuts {
         decision: Decision,
         source: &str,
     ) -> Result<Option<Barrier>, EngineError> {
+        let linked = self.identity.addresses_of(account, address).await?;
+        // An erasure has deleted the links, but all addresses still wait because of one reply.
+        let set = self.list.suppressions(account).await?;
+        let mut addresses = set.0.read().undecided_with(address);
+        addresses.extend(linked.iter().map(Address::consent_key));
         let mut requests = Vec::new();
-        for address in self.identity.addresses_of(account, address).await? {
+        for address in addresses {
             let (_, stored) = self.list.read(account, &address).await?;
             let waiting = undecided(&stored).cloned();
             requests.extend(waiting.map(|possible| decision.request(possible, source)));
@@ -137,7 +142,7 @@ impl OptOuts {
             .list
             .all_in_memory()
             .iter()
-            .any(|set| set.depends_on_choice())
+            .any(|(_, set)| set.depends_on_choice())
         {
             match directory.accounts().await {
                 Ok(accounts) => accounts
@@ -153,7 +158,7 @@ impl OptOuts {
             .list
             .all_in_memory()
             .iter()
-            .map(|set| set.undecided())
+            .map(|(_, set)| set.undecided())
             .sum();
         self.node.metrics.gauges.set_possible_opt_outs(count);
     }

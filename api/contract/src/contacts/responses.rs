@@ -30,8 +30,8 @@ pub struct Contact {
     /// What imports have said about the person's consent. Opt-outs are not listed here.
     #[serde(default)]
     pub consent: Vec<ContactAnswer>,
-    /// True if an answer, a status or a tag stops marketing, and has created no opt-out.
-    /// Deleting the contact would forget that. Absent otherwise.
+    /// True if an answer that only the contact keeps, such as a no to SMS or "never asked", stops
+    /// marketing. Deleting the contact would forget that. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stops_without_opt_out: bool,
     /// Time at which the contact was created.
@@ -43,6 +43,7 @@ pub struct Contact {
 pub struct ContactAnswer {
     /// `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
     /// `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
+    /// `assumed:NAME` is a column such as `Want offers?`, unless an import has given `NAME=*`.
     /// `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose
     /// column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds
     /// until the column gets another text.

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use askama::Template;
+use zajil_contract::causes::code;
 use zajil_contract::inbound::GetInbound;
 use zajil_contract::instances::InstanceName;
 use zajil_contract::people::{GetPerson, PersonDetail, PersonMessage};
 use zajil_contract::replies::{ListReplies, RecentReply};
 use zajil_contract::route::encoded;
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::{Direction, FileStatus, MessageType, OptOutScope, OptOutSource};
+use zajil_contract::words::{Direction, FileStatus, MessageType, OptOutScope};
 
 use crate::failure::Failure;
 use crate::pages::messages::Previews;
@@ -166,22 +167,14 @@ impl<'a> Conversation<'a> {
         )
     }
 
-    /// The widest one, if the person and the account both have an entry.
-    fn opt_out(&self) -> Option<&OptOutScope> {
-        let scopes = self.person.opt_outs.iter().map(|entry| &entry.scope);
-        scopes.max_by_key(|scope| **scope == OptOutScope::All)
-    }
-
     fn is_blocked(&self) -> bool {
-        self.opt_out() == Some(&OptOutScope::All)
+        let mut entries = self.person.opt_outs.iter();
+        entries.any(|entry| entry.scope == OptOutScope::All)
     }
 
-    /// Whether the person has stopped all messages themselves, so that only they can undo it.
-    fn has_blocked_us(&self) -> bool {
-        self.person.opt_outs.iter().any(|entry| {
-            let is_own = matches!(entry.source, OptOutSource::Reply | OptOutSource::Channel);
-            is_own && entry.scope == OptOutScope::All
-        })
+    pub(super) fn is_marked(&self) -> bool {
+        let mut reasons = self.person.no_marketing.iter();
+        reasons.any(|reason| reason.code == code::STOPPED_BY_MARK)
     }
 
     /// Whether a message of the person needs to say which number has received it.

@@ -7,6 +7,9 @@ use crate::people::phone::Phone;
 /// Above the key of every address.
 pub(super) const END: u8 = u8::MAX;
 
+/// Above the keys of phone numbers, and below those of user ids.
+pub(super) const USERS: u8 = 1;
+
 /// A digit shares its byte with a digit after it. So it has ten codes for these pairs, and one each
 /// for lower and for higher characters after it, which keep the order.
 const DIGIT_CODES: u8 = 12;
@@ -15,7 +18,7 @@ const DIGIT_CODES: u8 = 12;
 const ABOVE_DIGITS: u8 = 10 * (DIGIT_CODES - 1);
 
 /// A second in a field of a consent. Channels report whole seconds, which leave a small remainder.
-const SECOND: u64 = 2_000_000;
+pub(super) const SECOND: u64 = 2_000_000;
 
 /// Returns bytes that sort like the addresses. Those of phone numbers begin with 0.
 pub(super) fn key(address: &Address) -> Vec<u8> {
@@ -72,7 +75,7 @@ pub(super) fn value(mut consent: OptOutState) -> Vec<u8> {
         .filter(|(_, field)| **field != 0)
     {
         let seconds = *field / SECOND;
-        for mut number in [(*field % SECOND) << 3 | index, seconds ^ before] {
+        for mut number in [(*field % SECOND) << 4 | index, seconds ^ before] {
             while number >= 0x80 {
                 bytes.push(number as u8 | 0x80);
                 number >>= 7;
@@ -94,7 +97,7 @@ pub(super) fn consent(value: &[u8]) -> OptOutState {
     let (mut consent, mut seconds) = (OptOutState::default(), 0);
     while let Some((first, difference)) = numbers.next().zip(numbers.next()) {
         seconds ^= difference;
-        *consent.fields()[(first & 7) as usize] = seconds * SECOND + (first >> 3);
+        *consent.fields()[(first & 15) as usize] = seconds * SECOND + (first >> 4);
     }
     consent
 }

@@ -45,6 +45,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "lift_doubtful_opt_out",
     ),
     (
+        "It needs a mark, which no contact has here, and is one change of the writer of contacts.",
+        "unmark_person",
+    ),
+    (
         "It needs a campaign with a template of the channel, and the campaigns here send texts.",
         "accept_batch_template",
     ),

@@ -140,6 +140,8 @@ async fn own_stop_word_opts_out_and_local_search_finds_it() -> Result<()> {
     assert_has(&shop.page(&format!("{search}&country=SA")).await, PERSON);
     shop.save("/settings/account", "country=SA").await;
     assert_has(&shop.page(search).await, PERSON);
+    check_removal(&shop).await;
+    check_mark_and_answers(&shop).await;
 
     shop.save("/settings/consent", "messages=3&days=9").await;
     let account = shop.read("/account").await;
@@ -231,6 +233,44 @@ async fn contacts_join_and_leave_groups_one_by_one() -> Result<()> {
     .await;
     assert_has(&shop.page("/contacts/groups").await, "<bdi>Best</bdi>");
     Ok(())
+}
+
+/// "Remove" announces that the person's own opt-out stays, and then reports no error.
+async fn check_removal(shop: &Shop) {
+    let person = PERSON.replace('+', "%2B");
+    shop.save("/opt-outs", &format!("phone_number={person}"))
+        .await;
+    let list = shop.page("/opt-outs").await;
+    assert_eq!(list.matches("/console/people/").count(), 1);
+    assert_has(&list, "in total: \u{2068}1\u{2069}");
+    assert_has(&list, "opted out of all messages themselves");
+
+    let removed = shop.post(&format!("/opt-outs/{person}/delete"), "").await;
+
+    removed.expect_status(303);
+    assert!(!shop.page("/opt-outs").await.contains("Remove opt-out"));
+}
+
+/// A template from a person's page obeys the contact's no to SMS, also after its mark has ended.
+async fn check_mark_and_answers(shop: &Shop) {
+    let (list, page) = (
+        "phone,Status,SMS opt-in\n+966501110001,Blocked,no",
+        "/people/%2B966501110001",
+    );
+    shop.save("/contacts/import", &format!("new_group=All\n{list}"))
+        .await;
+    let before = shop.page(page).await;
+    for text in ["End mark", "\u{2068}Status\u{2069}", "has a no to SMS"] {
+        assert_has(&before, text);
+    }
+
+    shop.save(&format!("{page}/unmark"), "").await;
+
+    assert!(!shop.page(page).await.contains("End mark"));
+    let offer = "template=autumn_offer+(en_US)&parameters.1=Sara&parameters.2=5";
+    let form = format!("instance=cloud-0&recipient=%2B966501110001&{offer}");
+    let refused = shop.post("/messages/new", &form).await.expect_status(403);
+    assert_has(&refused.text(), "has not agreed to these messages");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,6 @@
 //! Imports rows as contacts, or tells what that would do. An import can be repeated.
 
-use zajil_model::contacts::column::consent::StoredConsent;
+use zajil_model::contacts::column::consent::{AskedColumns, StoredConsent};
 use zajil_model::contacts::import::{ImportOptions, ImportRow, RowOutcome};
 use zajil_model::contacts::{Block, BlockLimits, Change};
 use zajil_model::id::AccountId;
@@ -10,9 +10,11 @@ use crate::{ContactError, Contacts};
 
 mod consent;
 mod list;
+mod number;
 
 pub use consent::Decisions;
 pub use list::{ImportEffect, ListImport, ListRow, RowContent};
+pub use number::BEGUN_IMPORTS;
 
 /// What a preview remembers to recognise the further rows of its people: about 100,000 people with
 /// ten columns, in 80 MB of memory.
@@ -28,7 +30,7 @@ pub enum Mode {
     Preview,
 }
 
-/// Imports rows whose opt-outs are stored already. [`ListImport`] does both.
+/// Imports rows. [`ListImport`] also finds their groups, and counts what they do.
 #[derive(derive_more::Debug)]
 #[debug("RowImport({mode:?})")]
 pub struct RowImport<'a> {
@@ -38,10 +40,12 @@ pub struct RowImport<'a> {
     mode: Mode,
     /// The contacts as a preview has changed them so far.
     previewed: Option<Block>,
+    /// What the import decides about its columns, which a preview does not store.
+    pub decided: AskedColumns,
 }
 
 impl Contacts {
-    pub const fn import_rows(
+    pub fn import_rows(
         &self,
         account: AccountId,
         options: ImportOptions,
@@ -53,6 +57,7 @@ impl Contacts {
             options,
             mode,
             previewed: None,
+            decided: AskedColumns::default(),
         }
     }
 }
@@ -91,6 +96,7 @@ impl RowImport<'_> {
             };
             contacts.load(account, &[&change], &mut block).await?;
             let mut done = block.apply(change)?;
+            block.names.asked.include(&self.decided);
             let consent = StoredConsent::of_account(&block.names);
             for (outcome, phone) in done.rows.iter_mut().zip(&mut phones) {
                 let contact = block.contact_of(phone);

@@ -101,8 +101,9 @@ impl SurveyedColumn {
     pub(super) fn is_ignored(&self, wanted: Wanted) -> bool {
         let kind = self.consent;
         let effect = |value: &str| wanted.effect(kind.read(value)?);
-        let mut values = self.values.first().iter();
-        let has_unread = values.any(|value| !value.is_empty() && effect(value).is_none());
+        let is_assumed = |value| wanted.obeys_guesses() && kind.assumed_answer(value).is_some();
+        let mut values = self.values.first().iter().filter(|value| !value.is_empty());
+        let has_unread = values.any(|value| effect(value).is_none() && !is_assumed(value));
         // A tag that leaves its row out does not turn the other tags into answers.
         let counts = |value: &str| effect(value) != Some(Consent::Denied);
         // A service batch does not obey a mark such as `Blocked`, however the column looks.

@@ -28,7 +28,8 @@ pub struct Tally {
     selected: HashSet<Address>,
     /// The first person who had a row left out by `only` after another was selected.
     unmet_late: Option<Address>,
-    opts_out_too_widely: bool,
+    /// Columns such as `Want offers?` in which a no was obeyed.
+    assumed: Vec<String>,
 }
 
 impl Tally {
@@ -40,7 +41,9 @@ impl Tally {
         for name in row.obeyed_columns() {
             note_name(&mut self.columns, name);
         }
-        self.opts_out_too_widely |= row.opts_out_too_widely;
+        for name in row.assumed_columns() {
+            note_name(&mut self.assumed, &format!("`{name}`"));
+        }
         match row.verdict {
             RowDecision::Skip(Reason::NotInFilter) => self.count_not_in_filter(),
             RowDecision::Skip(reason) => {
@@ -79,7 +82,9 @@ impl Tally {
             if self.wanted == Wanted::Contacts {
                 // An import stores a status or a tag as it is, so there is nothing to decide.
                 let is_answered = is_obeyed && column.consent.is_certain();
-                is_answered || column.is_declared || column.is_ignored(self.wanted)
+                let mut values = column.values.first().iter();
+                let is_assumed = values.any(|value| column.consent.assumed_answer(value).is_some());
+                is_answered || is_assumed || column.is_declared || column.is_ignored(self.wanted)
             } else {
                 let is_guessed = is_obeyed && !column.consent.is_certain();
                 is_guessed || self.survey.doubts(column, self.wanted)
@@ -107,9 +112,9 @@ impl Tally {
             left_out_warning(by_columns, &self.columns, self.wanted.is_opted_out()),
             (self.by_stored_answer > 0)
                 .then(|| problem::contacts_without_consent(self.by_stored_answer)),
+            (!self.assumed.is_empty()).then(|| problem::consent_assumed(self.assumed.join(", "))),
             (!doubted.is_empty()).then(|| doubt(doubted.join(", "))),
             self.unmet_late.as_ref().map(problem::condition_unmet_late),
-            self.opts_out_too_widely.then(problem::opt_outs_too_wide),
         ];
         all.into_iter().flatten()
     }

@@ -7,7 +7,7 @@ use zajil_contract::contacts::{
 };
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListOptions, Row};
-use zajil_model::contacts::column::consent::{AskedColumns, ImportTag, Meaning};
+use zajil_model::contacts::column::consent::{AskedColumns, Meaning};
 use zajil_model::contacts::column::{DateOrder, are_same};
 use zajil_model::contacts::import::{ImportCounts, ImportOptions};
 use zajil_model::people::phone::Country;
@@ -85,13 +85,14 @@ async fn run(
         ..request.reading
     };
     let mut list = ListSource::open(call, call.upload(), reading).await?;
-    let tag = ImportTag::of(import_id.unwrap_or(&call.now().to_string()));
+    let number = contacts.begin_import(account, import_id, mode).await?;
     let only = filter(Some(&request.only), request.date_order);
-    let mut import = Import::of_contacts(country, only, tag, asked.clone());
+    let mut import = Import::of_contacts(country, only, number, asked.clone());
     let skip_columns = request.skip_columns.unwrap_or_default().0;
     let mut reader = ContactReader::new(skip_columns, request.date_order, MAX_WORDS);
     let options = ImportOptions {
-        import: tag,
+        import: number,
+        has_all_marks: request.only.0.is_empty(),
         updates_names: request.update_names == Some(true),
     };
     let detail = noes::audited(&request.no_means, request.unrecorded_noes);
@@ -101,9 +102,10 @@ async fn run(
         }
         ImportEffect::Unknown => call.may_have_changed(),
     };
-    let rows = contacts.import_rows(account, options, mode);
+    let mut rows = contacts.import_rows(account, options, mode);
+    rows.decided.clone_from(&decided);
     let being_erased = call.people().being_erased(account).await?;
-    let mut writer = rows.of_list(call.opt_outs(), being_erased, request.group, &report);
+    let mut writer = rows.of_list(being_erased, request.group, &report);
     writer.decisions = Decisions::new(&asked, request.unrecorded_noes);
     while let Some(block) = list.next_block().await? {
         let read = |row| read_row(row, &mut import, &mut reader);

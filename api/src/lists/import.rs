@@ -8,7 +8,7 @@ use zajil_actors::reading::{NewRow, RowErrors, cells, note_name};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::contacts::column::Filter;
-use zajil_model::contacts::column::consent::{Answers, AskedColumns, ImportTag, Wanted};
+use zajil_model::contacts::column::consent::{Answers, AskedColumns, ImportNumber, Wanted};
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Country;
@@ -29,6 +29,8 @@ pub(crate) struct Import {
     pub(crate) columns: Vec<String>,
     /// The cells of the last row, if the filter has left it out.
     pub(crate) left_out_cells: Vec<(String, String)>,
+    /// The messages to which the last row says no.
+    pub(crate) refused_scope: Option<OptOutScope>,
 }
 
 impl Import {
@@ -36,7 +38,7 @@ impl Import {
     pub(crate) fn of_contacts(
         country: Option<Country>,
         filter: Filter,
-        import: ImportTag,
+        import: ImportNumber,
         asked: AskedColumns,
     ) -> Self {
         // The caller names the columns that it does not use.
@@ -50,12 +52,8 @@ impl Import {
         this
     }
 
-    pub(crate) fn of_opt_outs(
-        scope: OptOutScope,
-        country: Option<Country>,
-        filter: Filter,
-    ) -> Self {
-        Self::new(Wanted::OptedOut(scope), country, filter, |_| false)
+    pub(crate) fn of_opt_outs(country: Option<Country>, filter: Filter) -> Self {
+        Self::new(Wanted::OptedOut, country, filter, |_| false)
     }
 
     /// Returns the person of the last row and their answers, even if the row was not taken.
@@ -78,6 +76,7 @@ impl Import {
         let (number, read) = (row.number, self.reader.read(row));
         self.result.rows += 1;
         self.left_out_cells.clear();
+        self.refused_scope = read.source.says_no.as_ref().map(|(_, scope)| *scope);
         let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),
             Err(_) if read.source.left_out.is_some() => {
@@ -148,6 +147,7 @@ impl Import {
             reads,
             columns: Vec::new(),
             left_out_cells: Vec::new(),
+            refused_scope: None,
         }
     }
 }

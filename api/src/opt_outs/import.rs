@@ -80,9 +80,8 @@ async fn run(
     mode: Mode,
 ) -> Answer<Imported> {
     let country = country.or(default_country(call).await?);
-    let scope = scope.unwrap_or_default();
     let mut list = ListSource::open(call, call.upload(), options).await?;
-    let mut import = Import::of_opt_outs(scope, country, only);
+    let mut import = Import::of_opt_outs(country, only);
     let (mut group, mut seen) = (Group::default(), HashSet::new());
     let mut is_export = false;
     while let Some(block) = list.next_block().await? {
@@ -107,7 +106,10 @@ async fn run(
             let (own_scope, own_reason) = exported.map(|row| (row.scope, row.reason)).unzip();
             group.entries.push(Suppression {
                 recipient,
-                scope: own_scope.unwrap_or(scope),
+                scope: own_scope
+                    .or(scope)
+                    .or(import.refused_scope)
+                    .unwrap_or_default(),
                 reason: own_reason.flatten().or_else(|| reason.map(str::to_owned)),
                 source: source.unwrap_or(call.source()).to_owned(),
                 created_at: call.now(),

@@ -144,7 +144,7 @@ pub(crate) async fn delete(visit: &Visit) -> Outcome {
 impl ContactPage<'_> {
     fn question(&self, answer: &ContactAnswer) -> String {
         match answer.question.split_once(':') {
-            Some(("question", column)) => column.to_owned(),
+            Some(("question" | "assumed", column)) => column.to_owned(),
             Some((_, column)) => self.visit.translate_with("Earlier value in “{}”", column),
             None => self
                 .visit

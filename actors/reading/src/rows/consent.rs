@@ -3,7 +3,7 @@
 use zajil_lists::RowContent;
 use zajil_model::batch::LeftOut;
 use zajil_model::contacts::column::consent::{
-    Answers, ImportTag, Judgement, Reason, Row, RowDecision, Wanted, judge, obeyed_reading,
+    Answers, ImportNumber, Judgement, Reason, Row, RowDecision, Wanted, judge, obeyed_reading,
 };
 use zajil_model::opt_outs::suppression::OptOutScope;
 use zajil_model::people::address::Address;
@@ -15,7 +15,7 @@ use crate::rows::RowReader;
 /// What an import of contacts learns from its rows, also from those that it does not take.
 #[derive(Debug)]
 pub struct ImportedConsent {
-    pub import: ImportTag,
+    pub import: ImportNumber,
     /// The person and the answers of the last row, until the import takes them.
     pub last_row: Option<(Address, Answers)>,
     /// The warning about the first cell that is guessed to mean stop.
@@ -51,6 +51,7 @@ impl RowReader {
             self.only.takes(named)
         };
         let row = Row {
+            asked: &self.columns.declared,
             is_export: self.columns.is_export,
             earlier_no: source.says_no.take().map(|(_, scope)| scope),
             ..Row::new(&cells, &self.only, is_in_filter)
@@ -96,7 +97,11 @@ impl RowReader {
         for ((columns, only), row) in readers.iter_mut().zip(readings) {
             let cells = columns.judged_cells(row);
             let is_in_filter = only.takes(cells.iter().map(|cell| (cell.column, cell.text)));
-            judgements.push(judge(&Row::new(&cells, only, is_in_filter), wanted));
+            let row = Row {
+                asked: &columns.declared,
+                ..Row::new(&cells, only, is_in_filter)
+            };
+            judgements.push(judge(&row, wanted));
         }
         let (obeyed, person) = (obeyed_reading(&judgements)?, person?);
         if let Some(imported) = &mut self.imported {

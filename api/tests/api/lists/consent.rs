@@ -3,15 +3,19 @@
 use serde_json::{Value, json};
 
 use crate::lists::{batch, preview, send, texts, upload};
+use crate::opt_outs;
 use crate::support::{TestResponse, TestServer};
 
 mod asked;
+mod assumed;
 mod by_contact_id;
 mod contact_cuts;
 mod contacts;
 mod cuts;
 mod groups;
 mod imports;
+mod manual;
+mod marks;
 mod never_asked;
 mod stored;
 
@@ -73,7 +77,7 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
         ("Block", "7", "taken", false),
         ("Email status", "unsubscribed", "taken", true),
         ("Send me offers (opt out at any time)", "Yes", "taken", true),
-        ("هل ترغب في استلام العروض؟", "لا", "taken", true),
+        ("هل ترغب في استلام العروض؟", "لا", "suppressed", false),
         ("do not contact", "x", "suppressed", false),
         ("opt_out", "1", "suppressed", false),
         ("opt_out", "", "taken", false),
@@ -150,7 +154,7 @@ async fn guessed_stop_only_warns_a_service_batch() {
 async fn upload_names_every_column_of_answers_however_late_they_begin() {
     let server = TestServer::new().await;
     let path = batch(&server, "Hi {{Paid}}").await + "/recipients";
-    let question = "Você deseja receber nossas ofertas e novidades pelo WhatsApp";
+    let question = "Você deseja participar do nosso programa de fidelidade este ano";
     let rows = String::from_iter((0..2_500).map(|row| format!("+96650111{row:04},yes,,Abha,\n")));
     let list = format!("phone,Paid,{question},City,VIP\n{rows}+966502220000,no,Não,Fes,x\n");
 
@@ -253,15 +257,76 @@ async fn opt_outs_are_read_from_exports_of_gateways() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusal_of_marketing_warns_of_a_wider_scope() {
+async fn scope_of_an_opt_out_comes_from_its_column_unless_named() {
     let server = TestServer::new().await;
-    let list = "phone,Accepts Marketing\n+966501110001,no\n";
-    for (query, warns) in [("?scope=marketing", false), ("", true)] {
-        let path = format!("/suppressions/import{query}");
+    let cases = [
+        ("Accepts Marketing", "no", "", "marketing"),
+        ("Accepts Marketing", "no", "scope=all", "all"),
+        (
+            "Accepts Marketing",
+            "no",
+            "only=Accepts+Marketing%3Dno",
+            "marketing",
+        ),
+        (
+            "Accepts Marketing",
+            "",
+            "only=Accepts+Marketing%3D",
+            "marketing",
+        ),
+        (
+            "Accepts Marketing",
+            "no",
+            "only=Accepts+Marketing%3D*",
+            "all",
+        ),
+        ("Accepts Marketing,Tags", "no,Blocked", "", "marketing"),
+        ("Accepts Marketing,Opt-in", "no,no", "", "all"),
+        (
+            "Accepts WhatsApp Marketing,SMS opt-in",
+            "no,no",
+            "",
+            "marketing",
+        ),
+        ("Stop promotions", "yes", "", "marketing"),
+        ("Newsletter", "No", "", "marketing"),
+        ("Want offers?", "No", "only=Want+offers%3DNo", "marketing"),
+        ("Newsletter,Unsubscribed", "Yes,yes", "", "all"),
+        ("Opt-in", "no", "", "all"),
+        ("Opt-in", "no", "scope=marketing", "marketing"),
+        ("Campaign", "Autumn", "only=Campaign%3DAutumn", "all"),
+    ];
+    for (person, (columns, cells, query, scope)) in (10..).zip(cases) {
+        let phone = format!("+9665011100{person}");
+        let list = format!("phone,{columns}\n{phone},{cells}\n");
 
-        let imported = send(&server, &path, "text/csv", list).await;
+        send(
+            &server,
+            &format!("/suppressions/import?{query}"),
+            "text/csv",
+            list,
+        )
+        .await;
 
-        assert_eq!(imported.has_cause("opt_outs_too_wide"), warns);
+        let mut statuses = Vec::new();
+        for purpose in ["marketing", "service"] {
+            statuses.push(opt_outs::send(&server, &phone, purpose).await.status);
+        }
+        let of_service = if scope == "all" { 403 } else { 201 };
+        assert_eq!(statuses, [403, of_service], "{columns} {query}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn guess_alone_decides_no_opt_out_against_an_answer() {
+    let server = TestServer::new().await;
+    for (list, expected) in [
+        ("phone,Newsletter\n+966501110001,Yes\n", [0, 0, 1]),
+        ("phone,Newsletter,Opt-in\n+966501110001,No,yes\n", [0, 1, 0]),
+    ] {
+        let imported = send(&server, "/suppressions/import", "text/csv", list).await;
+
+        assert_eq!(counts(&imported.data()), expected, "{list}");
     }
 }
 

@@ -43,7 +43,7 @@ async fn row_needs_one_value_of_each_column() {
         assert_eq!(names, expected, "{only:?}");
         assert_eq!(uploaded.data()["left_out"], 4 - names.split(' ').count());
         let is_answered = only[0].starts_with(QUESTION);
-        assert_eq!(uploaded.has_cause("consent_doubted"), !is_answered);
+        assert_eq!(uploaded.has_cause("consent_assumed"), !is_answered);
     }
 }
 
@@ -94,16 +94,16 @@ async fn condition_judges_each_row_of_a_person() {
 #[tokio::test(flavor = "multi_thread")]
 async fn stored_cells_are_judged_like_those_of_a_list() {
     let server = TestServer::new().await;
-    let earlier = filled(&server, batch(&["Tags=*"]), FORM).await;
+    let earlier = filled(&server, batch(&["Tags=*", &format!("{QUESTION}=*")]), FORM).await;
     let audience = json!({ "batches": [{ "batch_id": earlier.get(), "outcome": "all" }] });
     let yes = format!("{QUESTION}=Yes");
 
-    for (only, taken) in [(vec![], 3), (vec![yes.as_str()], 1)] {
+    for (only, taken) in [(vec![], 2), (vec![yes.as_str()], 1)] {
         let body = json!({ "batch": batch(&only), "audience": audience });
         let shown = server.post("/batches/audience/preview", body).await;
 
         assert_eq!(shown.data()["counts"]["taken"], taken);
-        assert_eq!(shown.has_cause("consent_doubted"), only.is_empty());
+        assert_eq!(shown.has_cause("consent_assumed"), only.is_empty());
     }
 }
 

@@ -60,7 +60,9 @@ fn is_asked(visit: &Visit, reply: &Reply<Imported>, column: &str) -> bool {
     let was_asked = choice(visit, "asked").is_some() && visit.form.lists("asked", column);
     was_asked
         || reply.causes.iter().any(|cause| match cause.code.as_str() {
-            code::CONSENT_DOUBTED => cause.names("columns").contains(&column),
+            code::CONSENT_ASSUMED | code::CONSENT_DOUBTED => {
+                cause.names("columns").contains(&column)
+            }
             code::NO_OVERRULES_YES => cause.values.get("column").is_some_and(|own| own == column),
             _ => false,
         })

@@ -3,18 +3,21 @@
 //! This file reads one cell, and [`judge`] decides about a whole row.
 
 use super::consent_words::{
-    ACTIVE, AROUND_STOP_MARKS, BLOCKED, DECLINED, EMAIL, FIELDS, MARKETING, MEDIA, NEVER_ASKED, NO,
-    OPT_IN, OPT_OUT, QUALIFIERS, SMS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
+    ACTIVE, AROUND_STOP_MARKS, BLOCKED, CONTACTING, DECLINED, EMAIL, FIELDS, MARKETING, MEDIA,
+    NEVER_ASKED, NO, OPT_IN, OPT_OUT, QUALIFIERS, RECORDS, SMS, STATUS, STOP_MARKS, STOPPING,
+    SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
-use super::{ContactColumn, is_question, items, key, letters};
+use super::{ContactColumn, Words, is_question, items, key, letters};
 use crate::opt_outs::suppression::OptOutScope;
 
 mod answer;
 mod answers;
 mod asked;
+mod assumed;
 mod declared;
 mod judgement;
+mod marks;
 mod origins;
 mod question;
 mod review;
@@ -23,7 +26,7 @@ mod statement;
 mod stored;
 mod update;
 
-pub use answer::{Answer, ImportTag, Reply};
+pub use answer::{Answer, ImportNumber, Reply};
 pub use answers::{ANSWERS_COLUMN, Answers};
 pub use asked::{AskedColumns, Meaning, NoMeaning};
 pub use judgement::{Judgement, Reason, RowDecision, judge, obeyed_reading};
@@ -44,6 +47,8 @@ pub struct ConsentColumn {
     /// Whether the column says nothing about service messages.
     pub is_for_marketing: bool,
     pub medium: Option<Medium>,
+    /// Whether the name is like `Want offers?`, so that a no is assumed to refuse marketing.
+    is_assumed: bool,
 }
 
 /// The kind of messages that the name of a column mentions.
@@ -125,7 +130,7 @@ impl ConsentColumn {
         }
         // Salesforce puts `__` between a field's own name, its package and its suffix.
         let is_stop = || name.split("__").any(is_name_of_stop_flag);
-        let (name, qualifiers) = (key(name), [&*MARKETING, &*QUALIFIERS]);
+        let (written, name, qualifiers) = (name, key(name), [&*MARKETING, &*QUALIFIERS]);
         let kind = if name.chars().eq(letters(ANSWERS_COLUMN)) {
             Kind::Answers
         } else if OPT_OUT.stands_among(&name, &qualifiers) {
@@ -146,6 +151,7 @@ impl ConsentColumn {
             is_for_marketing: kind == Kind::Stop || MARKETING.occurs_in(&name),
             // No other word of a known name begins with these letters.
             medium: Medium::of(&name, name.starts_with("wa")),
+            is_assumed: kind == Kind::Status && asks_about_messages(written),
         })
     }
 
@@ -156,6 +162,7 @@ impl ConsentColumn {
             kind: Kind::Other,
             is_for_marketing: true,
             medium: Medium::of(&key(name), first_word.eq_ignore_ascii_case("wa")),
+            is_assumed: asks_about_messages(name),
         }
     }
 
@@ -173,6 +180,12 @@ impl ConsentColumn {
     /// Returns the messages to which a cell says no.
     pub fn refusal(self, cell: &str) -> Option<OptOutScope> {
         self.read(cell)?.refusal(self.is_for_marketing)
+    }
+
+    /// Returns the yes or no of a cell under a name such as `Want offers?`. A cell that
+    /// [`Self::read`] understands has none, so such a no is never a stop mark.
+    pub fn assumed_answer(self, cell: &str) -> Option<bool> {
+        (self.is_assumed && self.read(cell).is_none()).then(|| first_answer(cell))?
     }
 
     /// Whether the name alone shows that the column is about consent.
@@ -258,6 +271,17 @@ pub(super) fn says_no(cell: &str) -> bool {
 /// in its column. In a column such as `Paid`, the no is only about its row.
 pub fn declines_offers(column: &str, cell: &str) -> bool {
     says_no(cell) && (is_question(column) || names_offers(column))
+}
+
+/// Consent to email says nothing about WhatsApp, and under `Stop offers?` it is the no that agrees.
+fn asks_about_messages(column: &str) -> bool {
+    let name = key(column);
+    let has = |words: &Words| words.occurs_in(&name);
+    column.len() <= MAX_NAME_BYTES
+        && (has(&CONTACTING) || has(&MARKETING) || has(&WHATSAPP))
+        && Medium::of(&name, false) != Some(Medium::Email)
+        && !(has(&STOPPING) || has(&OPT_OUT) || says_no(column))
+        && !RECORDS.stands_among(&name, &[&MARKETING, &RECORDS, &QUALIFIERS, &CONTACTING])
 }
 
 /// Returns whether the name of a column mentions marketing, as `Want offers?` does.

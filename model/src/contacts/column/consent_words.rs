@@ -43,6 +43,10 @@ pub(super) static OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static NEVER_ASKED: LazyLock<Words> =
     LazyLock::new(|| Words::new("never subscribed, non-subscribed, never asked"));
 
+/// What HubSpot calls a contact for whom the sender does not pay. The person has refused nothing.
+pub(super) static NOT_FOR_MARKETING: LazyLock<Words> =
+    LazyLock::new(|| Words::new("non-marketing contact"));
+
 /// Words that do not change what a name means.
 pub(super) static QUALIFIERS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
@@ -58,6 +62,42 @@ pub(super) static MARKETING: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "marketing, promotions, promotional, promo, offers, campaigns, campaign, broadcast, \
          publicidad, Werbung, Werbe, pazarlama, рассылку, التسويق, التسويقية",
+    )
+});
+
+/// With [`MARKETING`] and [`WHATSAPP`], the parts of a name that asks whether a person wants messages.
+pub(super) static CONTACTING: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "offer, newsletter, message, messaging, contact you, contact me, be contacted, being \
+         contacted, oferta, boletín, mensaje, contactar, contactad, contactemos, promoções, \
+         mensagem, mensagens, contatar, contatad, entrar em contato, offre, infolettre, vous \
+         contacter, me contacter, être contacté, Angebot, Nachricht, kontaktier, messaggi, \
+         contattar, contattat, aanbieding, nieuwsbrief, berichten, kampanya, teklif, bülten, mesaj, \
+         iletişime geç, penawaran, buletin, menghubungi, dihubungi, menerima pesan, рассылк, акции, \
+         предложения, сообщени, связаться, عروض, تسويق, ترويج, نشرة, رسائل, مراسل, تواصل مع, \
+         واتس, آفر, پیغام, ऑफ़र, ऑफर, संदेश",
+    )
+});
+
+/// With [`OPT_OUT`], the parts of a name under which a no may be the answer that wants messages.
+pub(super) static STOPPING: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "stop, block, cancel, mute, pause, disable, exclude, remove, refuse, decline, reject, \
+         suppress, do not, don't, not want, not receive, not to, never, no offers, no promo, \
+         no newsletter, no messages, de baja, dejar de, no quier, no dese, no recibir, bloque, \
+         parar de, não quer, não desej, não receb, désabonn, désinscri, arrêt, ne pas, ne plus, \
+         abmeld, abbestell, kein, sperr, disiscri, blocca, afmeld, iptal, durdur, engelle, \
+         istemiyor, berhenti, jangan, blokir, отпис, отказ, не получать, إيقاف, وقف, إلغاء, حظر, \
+         عدم, رفض, لا أرغب, لا ترغب, لا أريد, لا تريد, بند کر, बंद, geen nieuwsbrief, \
+         geen aanbieding, geen bericht",
+    )
+});
+
+/// As in `Messages sent`, which records something and asks nothing.
+pub(super) static RECORDS: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "sent, received, delivered, read, unread, opened, clicked, used, redeemed, count, total, \
+         number, last, code, id, عدد",
     )
 });
 

@@ -2,7 +2,7 @@
 
 use super::{ImportOptions, Overruled, RowOutcome};
 use crate::contacts::column::ColumnChanges;
-use crate::contacts::column::consent::{Answers, Reply};
+use crate::contacts::column::consent::{Answers, Question, Reply};
 use crate::people::phone::Phone;
 
 /// Number of dropped columns that a warning can name and still be read.
@@ -58,12 +58,13 @@ impl Said {
     /// `is_lifted` says whether the import has ended an opt-out of the person.
     pub fn of(phone: Phone, answers: &Answers, is_taken: bool, is_lifted: bool) -> Self {
         let obstacle = answers.without_marks().obstacle();
+        let is_assumed = obstacle.iter().any(|no| no.question == Question::Assumed);
         let reply = obstacle.as_ref().map(|obstacle| obstacle.reply);
         Self {
             phone,
             is_taken,
             yeses: reply.map_or_else(|| answers.yeses(), |_| Answers::default()),
-            says_no: !answers.opt_outs().is_empty(),
+            says_no: is_assumed || !answers.opt_outs().is_empty(),
             says_no_to_other_channel: reply == Some(Reply::No)
                 && obstacle.is_some_and(|own| own.question.is_about_other_channel()),
             is_unclear: reply.is_some_and(|reply| reply != Reply::No),

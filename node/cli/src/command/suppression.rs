@@ -105,9 +105,10 @@ pub enum SuppressionAction {
 /// Options of `zajil opt-out create` and `import`.
 #[derive(Args, Debug)]
 pub struct OptOut {
-    /// Whether the opt-out blocks all messages or only marketing.
-    #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
-    pub scope: String,
+    /// Whether the opt-out blocks all messages or only marketing [default: all, or marketing for an
+    /// imported no in a column such as `Accepts Marketing`].
+    #[arg(long, value_parser = OptOutScope::WORDS.to_vec())]
+    pub scope: Option<String>,
     /// Reason, for your records.
     #[arg(long)]
     pub reason: Option<String>,

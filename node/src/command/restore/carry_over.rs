@@ -47,7 +47,8 @@ pub struct CarryOverArgs {
     /// File with the people who have opted out, in the same format as for `zajil opt-out import`.
     #[arg(long, value_name = "FILE")]
     opt_outs: Option<PathBuf>,
-    /// Whether the opt-outs in --opt-outs block all messages or only marketing [default: all].
+    /// Whether the opt-outs in --opt-outs block all messages or only marketing [default: as in
+    /// `zajil opt-out import`].
     #[arg(long, requires = "opt_outs", value_parser = OptOutScope::WORDS.to_vec())]
     scope: Option<String>,
     /// File with the people whose data must be erased, in the same format as --opt-outs.

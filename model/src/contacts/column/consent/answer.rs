@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::origins::{Given, Origins};
 use super::{ANSWERS_COLUMN, Medium, Question, names_offers};
 use crate::contacts::column::letters;
-use crate::people::address::fnv1a;
+use crate::time::Timestamp;
 
 /// Letters of a column's name by which its answer or mark is found again: enough to tell columns apart.
 const MARK_LETTERS: usize = 60;
@@ -32,13 +32,11 @@ crate::listed_enum! {
     }
 }
 
-/// Number of imports that an answer remembers. An import is forgotten too early only if so many others
-/// give the same person the same answer while it runs.
-const MAX_IMPORTS: usize = 4;
-
-/// Tells imports apart, because a yes does not lift a no of the same import.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct ImportTag(u32);
+/// Orders the imports of an account by when they began. The tags of version 0.8 are below all numbers.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct ImportNumber(pub u64);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
@@ -46,20 +44,22 @@ pub struct Answer {
     /// Empty unless each column is a question of its own. It has only small letters and digits.
     pub(super) column: String,
     pub reply: Reply,
-    /// The last imports that gave this answer, the oldest first. Imports can overlap.
-    pub(super) imports: Vec<ImportTag>,
+    /// For a yes in a row, its import. For a no, the latest import that had begun when it was given,
+    /// because only a later one may lift it.
+    pub(super) import: ImportNumber,
     /// Empty if no column is recorded, as in older answers and in those of an export.
     pub(super) origins: Origins,
 }
 
-impl ImportTag {
-    pub fn of(import_id: &str) -> Self {
-        let hash = fnv1a(import_id.as_bytes());
-        Self((hash ^ (hash >> 32)) as u32)
-    }
+impl ImportNumber {
+    pub const NONE: Self = Self(0);
+    /// A preview counts as the latest import.
+    pub const PREVIEW: Self = Self(u64::MAX);
 
-    pub const fn number(self) -> u32 {
-        self.0
+    /// The time keeps the numbers rising after a restore.
+    #[must_use]
+    pub fn next(self, now: Timestamp) -> Self {
+        Self((self.0 + 1).max(now.as_micros().unsigned_abs() / 1_000))
     }
 }
 
@@ -69,7 +69,7 @@ impl Answer {
             question,
             column: String::new(),
             reply,
-            imports: Vec::new(),
+            import: ImportNumber::NONE,
             origins: Origins::NONE,
         }
     }
@@ -79,10 +79,6 @@ impl Answer {
             column: mark_name(column),
             ..Self::new(question, reply)
         }
-    }
-
-    pub(super) fn mark(column: &str, reply: Reply) -> Self {
-        Self::in_column(Question::Mark, column, reply)
     }
 
     /// Returns the name of the question, such as `whatsapp` or `column:status`.
@@ -106,17 +102,9 @@ impl Answer {
             question,
             column: mark_name(column),
             reply: *Reply::ALL.iter().find(|own| is(own.label(), reply))?,
-            imports: Vec::from_iter(u32::from_str_radix(import.trim(), 16).map(ImportTag)),
+            import: ImportNumber(u64::from_str_radix(import.trim(), 16).unwrap_or(0)),
             origins: Origins::NONE,
         })
-    }
-
-    /// Notes that further imports have given the same answer.
-    pub(super) fn add_imports(&mut self, later: &[ImportTag]) {
-        self.imports.retain(|import| !later.contains(import));
-        self.imports.extend(later);
-        let excess = self.imports.len().saturating_sub(MAX_IMPORTS);
-        self.imports.drain(..excess);
     }
 
     /// Takes in another answer to the same question. The greater reply counts.
@@ -126,7 +114,7 @@ impl Answer {
         if other.reply > self.reply {
             std::mem::swap(self, &mut other);
         } else if other.reply == self.reply {
-            self.add_imports(&other.imports);
+            self.import = self.import.max(other.import);
         }
         if let Some(origins) = origins {
             self.set_origins(origins);
@@ -153,7 +141,7 @@ impl Answer {
     /// Returns the recorded names of the columns of a row that gave this answer, and what each gave.
     pub(super) fn columns(&self) -> Vec<(String, Given)> {
         let other = match self.question {
-            Question::Declared => self.column.clone(),
+            Question::Declared | Question::Assumed => self.column.clone(),
             _ => mark_name(ANSWERS_COLUMN),
         };
         let name = |(column, given): (&str, Given)| match (column, given) {
@@ -166,8 +154,7 @@ impl Answer {
 
     /// A no in an opt-out column is no yes, because it is the default of many tools.
     pub const fn is_yes(&self) -> bool {
-        matches!(self.reply, Reply::Yes | Reply::EarlierYes)
-            && !matches!(self.question, Question::Mark)
+        matches!(self.reply, Reply::Yes | Reply::EarlierYes) && !self.question.is_mark()
     }
 
     /// Includes a yes that a no has overruled.
@@ -192,6 +179,13 @@ impl Answer {
             (Unrecorded, WhatsApp | WhatsAppMarketing | Messages | Marketing)
             // A no to SMS only stands in for an answer about WhatsApp, so any yes to SMS will do.
             | (Sms | SmsMarketing, Sms | SmsMarketing) => true,
+            (Tag, Mark) => self.column == earlier.column,
+            // The sender may have declared the column between the two answers.
+            (Assumed, _) | (_, Assumed) => {
+                let own = self.columns();
+                let mut columns = earlier.columns().into_iter();
+                columns.any(|(column, _)| own.iter().any(|(name, _)| *name == column))
+            }
             _ => self.has_subject_of(earlier),
         }
     }
@@ -210,8 +204,8 @@ impl Answer {
     }
 }
 
-/// The alternate form `{:#}` repeats the answer for each import. It then adds a part for each
-/// origin, such as `whatsapp@whatsappoptin=no`.
+/// The alternate form `{:#}` adds the import, and a part for each origin, such as
+/// `whatsapp@whatsappoptin=no`.
 impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (subject, reply) = (self.subject(), self.reply.label());
@@ -219,11 +213,8 @@ impl fmt::Display for Answer {
         if !f.alternate() {
             return Ok(());
         }
-        for (place, ImportTag(tag)) in self.imports.iter().enumerate() {
-            if place > 0 {
-                write!(f, "; {subject}={reply}")?;
-            }
-            write!(f, "#{tag:x}")?;
+        if self.import != ImportNumber::NONE {
+            write!(f, "#{:x}", self.import.0)?;
         }
         for (column, given) in self.origins.iter() {
             write!(f, "; {subject}@{column}={}", given.label())?;

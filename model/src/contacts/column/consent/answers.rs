@@ -7,9 +7,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::answer::mark_name;
-use super::{Answer, Consent, ConsentColumn, ImportTag, Question, Reply, is_ticked};
-use crate::contacts::column::{Columns, key};
+use super::{Answer, Consent, ConsentColumn, ImportNumber, Question, Reply};
+use crate::contacts::column::Columns;
 
 /// The column in which exports and the rows of an audience have the answers of their contacts.
 pub const ANSWERS_COLUMN: &str = "zajil_consent";
@@ -39,7 +38,7 @@ impl Answers {
         all.dedup_by(|later, first| {
             let is_repeated = later.has_subject_of(first) && later.reply == first.reply;
             if is_repeated {
-                first.add_imports(&later.imports);
+                first.import = first.import.max(later.import);
             }
             is_repeated
         });
@@ -70,11 +69,20 @@ impl Answers {
         self.only(&|answer| answer.reply == Reply::No)
     }
 
-    /// Returns the marks of a row, and each no that its import has given.
+    /// Returns the marks of a row, and each no that its import cannot lift.
     #[must_use]
-    pub fn refusals_by(&self, import: ImportTag) -> Self {
-        let is_own = |no: &Answer| no.question == Question::Mark || no.imports.contains(&import);
-        self.refusals().only(&is_own)
+    pub fn refusals_since(&self, import: ImportNumber) -> Self {
+        self.refusals()
+            .only(&|no| no.question.is_mark() || no.import >= import)
+    }
+
+    /// Keeps each no that `import` gives now from all imports that have begun so far.
+    pub fn date_noes(&mut self, import: ImportNumber, latest: ImportNumber) {
+        for no in &mut self.0 {
+            if no.reply == Reply::No && no.import == import {
+                no.import = import.max(latest);
+            }
+        }
     }
 
     /// Returns the answers that opt their person out of marketing.
@@ -104,103 +112,15 @@ impl Answers {
         self.only(&Answer::is_yes)
     }
 
-    /// Returns the stop marks.
-    #[must_use]
-    pub fn marks(&self) -> Self {
-        self.only(&|answer| answer.question == Question::Mark && answer.reply == Reply::No)
-    }
-
-    /// Returns the stop marks that an import has [noted](Self::note_marks).
-    #[must_use]
-    pub fn marks_of(&self, import: ImportTag) -> Self {
-        let mut marks = self.only(&|answer| answer.imports.contains(&import));
-        marks.0.iter_mut().for_each(|mark| mark.imports.clear());
-        marks
-    }
-
-    /// Notes the stop marks of a row with their import.
-    pub fn note_marks(&mut self, row: &Self, import: ImportTag) {
-        for mark in row.marks().0 {
-            let imports = vec![import];
-            self.add(Answer { imports, ..mark });
-        }
-    }
-
-    /// Keeps the answers to the questions that `others` answer, too.
-    pub fn retain_among(&mut self, others: &Self) {
-        self.0
-            .retain(|answer| others.to_question_of(answer).is_some());
-    }
-
-    /// Keeps the marks of an imported `row` that the contact's `cells` do not have. Such a mark comes
-    /// from a column that is not stored, or from another row of the same person.
-    pub fn keep_unstored_marks(
-        &mut self,
-        row: &Self,
-        cells: &mut dyn Iterator<Item = (&str, &str)>,
-    ) {
-        let mut marks = row.marks();
-        if !marks.is_empty() {
-            for (name, _) in cells.filter(|(name, text)| is_mark(name, text)) {
-                marks.forget_mark(name);
-            }
-            self.include(&marks);
-        }
-    }
-
-    /// Returns the answers that are not guessed from a status or a tag.
-    #[must_use]
-    pub fn without_marks(&self) -> Self {
-        self.only(&|answer| answer.question != Question::Mark)
-    }
-
-    /// Returns a contact's answers together with the stop marks among its cells.
-    #[must_use]
-    pub fn with_marks_of(&self, cells: &mut dyn Iterator<Item = (&str, &str)>) -> Self {
-        let mut all = self.clone();
-        for (name, _) in cells.filter(|(name, text)| is_mark(name, text)) {
-            all.add(Answer::mark(name, Reply::No));
-        }
-        all
-    }
-
     /// Adds the answers of another row of the same import.
     pub fn include(&mut self, other: &Self) {
         other.iter().for_each(|answer| self.add(answer.clone()));
     }
 
-    /// Notes that a row has a text in a column which is not stored. Unless that text is a mark, it
-    /// ends the mark that the column had.
-    pub fn note_unstored_text(&mut self, column: &str) {
-        self.add(Answer::mark(column, Reply::Yes));
-    }
-
-    /// Removes every no, mark and unclear answer.
+    /// Removes every no and unclear answer. A lasting mark is no answer of the person, and stays.
     pub fn lift_all(&mut self) {
-        self.0.retain(|answer| !answer.is_obstacle());
-    }
-
-    /// Keeps the marks of the cells that a change has emptied, and returns whether there were any.
-    pub fn keep_emptied_marks(&mut self, before: &Columns, after: &Columns) -> bool {
-        let mut has_kept = false;
-        for (name, text) in before.iter().filter(|(name, _)| after.get(name).is_none()) {
-            if is_mark(name, text) && !self.has_no_in(name, text) {
-                self.add(Answer::mark(name, Reply::No));
-                has_kept = true;
-            }
-        }
-        has_kept
-    }
-
-    pub fn has_marks(&self) -> bool {
-        self.iter().any(|answer| answer.question == Question::Mark)
-    }
-
-    /// Forgets the mark of a column that has got a new text, because that text is judged instead.
-    pub fn forget_mark(&mut self, column: &str) {
-        let name = mark_name(column);
         self.0
-            .retain(|answer| answer.question != Question::Mark || answer.column != name);
+            .retain(|answer| !answer.is_obstacle() || answer.is_lasting_mark());
     }
 
     /// Removes the cells, such as the status `unsubscribed`, that repeat a no which has been lifted
@@ -234,7 +154,7 @@ impl Answers {
         self.iter().find(|own| own.has_subject_of(other))
     }
 
-    fn only(&self, keeps: &dyn Fn(&Answer) -> bool) -> Self {
+    pub(super) fn only(&self, keeps: &dyn Fn(&Answer) -> bool) -> Self {
         Self(
             self.iter()
                 .filter(|answer| keeps(answer))
@@ -243,8 +163,11 @@ impl Answers {
         )
     }
 
-    /// Whether a cell is a clear no, and these answers have that no, too.
-    fn has_no_in(&self, column: &str, text: &str) -> bool {
+    /// Whether a cell is a clear or an assumed no, and these answers have that no, too.
+    pub(super) fn has_no_in(&self, column: &str, text: &str) -> bool {
+        if let Some(no) = Answer::assumed_no(column, text) {
+            return self.to_question_of(&no).is_some();
+        }
         let denied = ConsentColumn::named(column)
             .filter(|column| column.read(text) == Some(Consent::Denied));
         denied.map(Question::of).is_some_and(|question| {
@@ -275,13 +198,4 @@ impl From<Answers> for String {
     fn from(answers: Answers) -> Self {
         format!("{answers:#}")
     }
-}
-
-/// Whether a stored cell stops marketing.
-pub(super) fn is_mark(column: &str, text: &str) -> bool {
-    // Most cells are no mark under any name, and reading a name is slow.
-    let may_be_mark = is_ticked(text.trim(), &key(text));
-    let kind = may_be_mark.then(|| ConsentColumn::in_list(column, false, false));
-    kind.flatten()
-        .is_some_and(|kind| kind.refusal(text).is_some())
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::declared::read_declared;
-use super::{Cell, Consent, ConsentColumn, Wanted, is_consent};
+use super::{Cell, Consent, ConsentColumn, Wanted, is_consent, is_recorded_name};
 use crate::contacts::column::{Columns, Condition, Operator, are_same, key};
 use crate::problem::{self, Problem};
 
@@ -35,6 +35,8 @@ crate::listed_enum! {
 pub struct AskedColumns(Vec<(String, Meaning)>);
 
 impl AskedColumns {
+    pub(super) const NONE: &Self = &Self(Vec::new());
+
     /// Returns what the parameters `consent` and `only` of an import decide for later imports.
     ///
     /// # Errors
@@ -98,6 +100,14 @@ impl AskedColumns {
     pub fn is_settled(&self, column: &str, wanted: Wanted) -> bool {
         self.meaning(column)
             .is_some_and(|meaning| *meaning != Meaning::Undecided || wanted.is_for_batch())
+    }
+
+    /// Whether an import has said with `COLUMN=*` that the column with this recorded name is not
+    /// about consent.
+    pub(super) fn ignores(&self, recorded: &str) -> bool {
+        self.0.iter().any(|(name, meaning)| {
+            *meaning == Meaning::NotConsent && is_recorded_name(recorded, name)
+        })
     }
 
     /// Removes a contact's cells in declared columns, unless they say yes.

@@ -3,8 +3,8 @@
 
 use super::statement::{Statement, of_answers, statements};
 use super::{
-    Answer, Answers, Cell, Consent, ImportTag, Medium, Question, Reply, Row, Wanted, says_no,
-    says_stop,
+    Answer, Answers, Cell, Consent, ImportNumber, Medium, Reply, Row, Wanted, names_offers,
+    says_no, says_stop,
 };
 use crate::opt_outs::suppression::OptOutScope;
 use crate::problem::{self, Problem};
@@ -34,12 +34,11 @@ pub enum Reason<'r> {
 #[derive(Clone, Debug)]
 pub struct Judgement<'r> {
     pub verdict: RowDecision<'r>,
-    /// The messages to which the row says no, whether or not the list is for those.
+    /// The messages to which the row says no, whether or not the list is for those. In a list of
+    /// opt-outs, every row says no.
     pub no: Option<OptOutScope>,
     /// Whether only the filter could keep the row from a message.
     pub has_consent: bool,
-    /// Whether the row refuses only marketing, but would be opted out of all messages.
-    pub opts_out_too_widely: bool,
     wanted: Wanted,
     statements: Vec<Statement<'r>>,
 }
@@ -58,6 +57,9 @@ pub fn judge<'r>(row: &Row<'_, 'r>, wanted: Wanted) -> Judgement<'r> {
     if wanted.is_for_batch() && !row.is_in_filter && row.cells.iter().any(declines) {
         no = no.or(Some(OptOutScope::Marketing));
     }
+    if wanted.is_opted_out() {
+        no = Some(scope_of_opt_out(row, &statements));
+    }
     let takes_no = |cell: &Cell<'_>| row.only.decides(cell.column, "no");
     let earlier_no = row.earlier_no.filter(|_| !row.cells.iter().any(takes_no));
     Judgement {
@@ -69,9 +71,6 @@ pub fn judge<'r>(row: &Row<'_, 'r>, wanted: Wanted) -> Judgement<'r> {
         no: no.max(earlier_no),
         has_consent: by_consent == RowDecision::Send
             && (no.is_none() || wanted == Wanted::ForService),
-        opts_out_too_widely: wanted == Wanted::OptedOut(OptOutScope::All)
-            && row.is_in_filter
-            && refuses_only_marketing(strongest, row),
         wanted,
         statements,
     }
@@ -100,21 +99,35 @@ impl<'r> Judgement<'r> {
         let obeyed = self.statements.iter().filter(move |statement| {
             let is_passed_over = statement.is_decided
                 || (statement.is_stored && self.wanted != Wanted::Contacts)
-                || (skips_sms && statement.medium == Some(Medium::Sms));
+                || (skips_sms && statement.yields_to_whatsapp());
             // In a list of opt-outs, a mark such as `STOP` changes nothing.
-            !is_passed_over && effect(statement, self.wanted) > Some(Consent::Stopped)
+            let counts = |effect| effect > Consent::Stopped || statement.is_assumed;
+            !is_passed_over && effect(statement, self.wanted).is_some_and(counts)
         });
         obeyed.map(|statement| statement.column)
     }
 
+    /// Returns the columns such as `Want offers?` whose no keeps the person from marketing.
+    pub fn assumed_columns(&self) -> impl Iterator<Item = &'r str> {
+        let is_obeyed = |said: &&Statement<'_>| {
+            said.is_assumed && said.consent == Consent::Stopped && self.wanted.obeys_guesses()
+        };
+        let obeyed = counted(&self.statements).filter(is_obeyed);
+        obeyed.map(|said| said.column)
+    }
+
     /// Returns what a contact stores of the row.
-    pub fn answers(&self, import: ImportTag) -> Answers {
+    pub fn answers(&self, import: ImportNumber) -> Answers {
         let mut answers = Answers::default();
         for answer in self.statements.iter().flat_map(|said| &said.answer) {
-            answers.add(Answer {
-                imports: Vec::from_iter((answer.question != Question::Mark).then_some(import)),
-                ..answer.clone()
-            });
+            let mut answer = answer.clone();
+            // A contact notes the imports of its marks apart.
+            answer.import = if answer.question.is_mark() {
+                ImportNumber::NONE
+            } else {
+                import
+            };
+            answers.add(answer);
         }
         answers
     }
@@ -122,7 +135,7 @@ impl<'r> Judgement<'r> {
     /// Returns the column and the text of a cell that is guessed to mean stop.
     pub fn stop_mark(&self) -> Option<(&'r str, &'r str)> {
         let mut marks = self.statements.iter().filter(|said| !said.is_stored);
-        let mark = marks.find(|said| said.consent == Consent::Stopped)?;
+        let mark = marks.find(|said| said.consent == Consent::Stopped && !said.is_assumed)?;
         Some((mark.column, mark.text))
     }
 }
@@ -171,11 +184,11 @@ fn overrides_sms(statements: &[Statement<'_>]) -> bool {
     statements.iter().any(|statement| statement.overrides_sms)
 }
 
-/// Leaves out the cells that the sender has decided, and those about SMS beside one about WhatsApp.
+/// Leaves out the cells that the sender has decided, and those that an answer about WhatsApp overrides.
 fn counted<'a, 'r>(statements: &'a [Statement<'r>]) -> impl Iterator<Item = &'a Statement<'r>> {
     let skips_sms = overrides_sms(statements);
     statements.iter().filter(move |statement| {
-        !(statement.is_decided || (skips_sms && statement.medium == Some(Medium::Sms)))
+        !(statement.is_decided || (skips_sms && statement.yields_to_whatsapp()))
     })
 }
 
@@ -234,13 +247,17 @@ fn for_opt_out<'r>(
     }
 }
 
-fn refuses_only_marketing(strongest: Option<Strongest<'_, '_>>, row: &Row<'_, '_>) -> bool {
-    let is_selected_answer = |cell: &Cell<'_>| {
-        cell.kind.is_some_and(|kind| kind.is_certain()) && row.only.decides(cell.column, cell.text)
+/// The columns that say no, and those whose value the sender has selected, decide the scope. A guess
+/// such as `Blocked` does not widen a no to marketing.
+fn scope_of_opt_out(row: &Row<'_, '_>, statements: &[Statement<'_>]) -> OptOutScope {
+    let is_selected = |said: &&Statement<'_>| said.is_decided && !row.is_ignored(said.column);
+    let noes = counted(statements).filter(|said| said.refusal().is_some());
+    let scope = |said: &Statement<'_>| match said.refusal() {
+        Some(OptOutScope::All) => said.refusal(),
+        _ => (said.is_assumed || names_offers(said.column)).then_some(OptOutScope::Marketing),
     };
-    strongest.is_some_and(|it| it.effect == Consent::Denied && it.statement.is_for_marketing)
-        || (row.cells.iter().any(is_selected_answer)
-            && row.cells.iter().filter_map(refusal).max() == Some(OptOutScope::Marketing))
+    let causes = noes.chain(statements.iter().filter(is_selected));
+    causes.filter_map(scope).max().unwrap_or(OptOutScope::All)
 }
 
 fn refusal(cell: &Cell<'_>) -> Option<OptOutScope> {

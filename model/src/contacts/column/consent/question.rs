@@ -24,8 +24,13 @@ crate::listed_enum! {
         /// A column that the sender has declared, and that names no channel. It may ask about
         /// anything, so each such column is a question of its own.
         Declared => "question",
+        /// A column such as `Want offers?` that the sender has not declared. Each is a question of
+        /// its own, and only its no is stored.
+        Assumed => "assumed",
         /// A status or tag such as `Blocked`. Each column is a question of its own.
         Mark => "column",
+        /// A mark such as `No SMS`, which is no refusal of WhatsApp.
+        Tag => "tag",
     }
 }
 
@@ -48,11 +53,19 @@ impl Question {
 
     /// Whether a no to this question is an opt-out of marketing.
     pub const fn opts_out(self) -> bool {
-        !self.is_about_other_channel() && !matches!(self, Self::Mark)
+        !self.yields_to_whatsapp() && !self.is_mark()
+    }
+
+    pub const fn is_mark(self) -> bool {
+        matches!(self, Self::Mark | Self::Tag)
     }
 
     pub(super) const fn names_column(self) -> bool {
-        matches!(self, Self::Declared | Self::Mark)
+        matches!(self, Self::Declared | Self::Assumed) || self.is_mark()
+    }
+
+    pub(super) const fn yields_to_whatsapp(self) -> bool {
+        self.is_about_other_channel() || matches!(self, Self::Assumed)
     }
 
     pub const fn is_about_other_channel(self) -> bool {

@@ -1,6 +1,6 @@
 //! A row as [`judge`](super::judge) takes it, and the purposes for which it can be judged.
 
-use super::{Consent, ConsentColumn};
+use super::{AskedColumns, Consent, ConsentColumn};
 use crate::contacts::column::{Condition, Filter};
 use crate::message::Purpose;
 use crate::opt_outs::suppression::OptOutScope;
@@ -13,7 +13,7 @@ pub enum Wanted {
     ForService,
     /// Everybody, because a contact stores its answers.
     Contacts,
-    OptedOut(OptOutScope),
+    OptedOut,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +34,8 @@ pub struct Row<'a, 'r> {
     pub cells: &'a [Cell<'r>],
     /// The sender's filter, whose conditions with `=` also say what a cell means.
     pub only: &'a Filter,
+    /// What the account's imports have decided. A campaign's own list has none of that.
+    pub asked: &'a AskedColumns,
     /// The filter's own result. The caller asks for it, because the filter counts what it sees.
     pub is_in_filter: bool,
     /// Whether the list is one of Zajil's own exports.
@@ -55,15 +57,19 @@ impl Wanted {
     }
 
     pub const fn is_opted_out(self) -> bool {
-        matches!(self, Self::OptedOut(_))
+        matches!(self, Self::OptedOut)
+    }
+
+    pub const fn obeys_guesses(self) -> bool {
+        matches!(self, Self::ForMarketing | Self::Contacts)
     }
 
     /// Returns what a cell's consent means for these people. A guess stops only marketing.
     pub const fn effect(self, consent: Consent) -> Option<Consent> {
         match (consent, self) {
-            (Consent::Stopped, Self::ForMarketing | Self::Contacts) => Some(Consent::Denied),
+            (Consent::Stopped, _) if self.obeys_guesses() => Some(Consent::Denied),
             (Consent::Stopped, Self::ForService) => None,
-            (_, Self::OptedOut(_)) if consent.is_open() => Some(Consent::Unclear),
+            (_, Self::OptedOut) if consent.is_open() => Some(Consent::Unclear),
             _ => Some(consent),
         }
     }
@@ -87,6 +93,7 @@ impl<'a, 'r> Row<'a, 'r> {
         Self {
             cells,
             only,
+            asked: AskedColumns::NONE,
             is_in_filter,
             is_export: false,
             earlier_no: None,

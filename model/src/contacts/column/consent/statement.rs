@@ -1,12 +1,10 @@
 //! Reads what each cell of a row says about consent.
 
-use super::answer::mark_name;
-use super::answers::is_mark;
 use super::declared::{declared_answer, of_stored_cell, read_declared};
 use super::origins::{Given, Origins};
 use super::{
     Answer, Answers, Cell, Consent, ConsentColumn, Kind, Medium, Question, Reply, Row, Wanted,
-    is_date_of_consent, names_offers, says_no, says_yes, yes_or_no,
+    is_date_of_consent, is_recorded_name, says_yes, yes_or_no,
 };
 use crate::contacts::column::{is_question, key};
 use crate::opt_outs::suppression::OptOutScope;
@@ -22,6 +20,8 @@ pub(super) struct Statement<'r> {
     /// Whether the sender has said what the cell means, so that it objects to nothing.
     pub(super) is_decided: bool,
     pub(super) is_stored: bool,
+    /// Whether it is the answer in a column such as `Want offers?`.
+    pub(super) is_assumed: bool,
     pub(super) overrides_sms: bool,
     /// What an import of contacts stores of it.
     pub(super) answer: Option<Answer>,
@@ -31,6 +31,10 @@ impl Statement<'_> {
     /// Returns the messages to which it says no.
     pub(super) const fn refusal(&self) -> Option<OptOutScope> {
         self.consent.refusal(self.is_for_marketing)
+    }
+
+    pub(super) fn yields_to_whatsapp(&self) -> bool {
+        self.is_assumed || self.medium == Some(Medium::Sms)
     }
 }
 
@@ -70,6 +74,11 @@ fn of_cell<'r>(
     row: &Row<'_, 'r>,
     wanted: Wanted,
 ) -> Option<Statement<'r>> {
+    if cell.declared_yes.is_empty()
+        && let Some(is_yes) = column.assumed_answer(cell.text)
+    {
+        return Statement::assumed(is_yes, cell, row, wanted);
+    }
     let (consent, is_declared) = read(column, cell, row, wanted)?;
     // The link in a column `Unsubscribe` is meant for the message.
     let is_link = || cell.text.contains("://") || cell.text.starts_with("www.");
@@ -93,7 +102,7 @@ fn of_cell<'r>(
     };
     let answer = |reply| {
         let mut answer = match consent {
-            Consent::Stopped => Answer::mark(cell.column, reply),
+            Consent::Stopped => Answer::mark(cell.column, cell.text),
             _ if is_declared => declared_answer(column, cell.column, reply),
             _ => Answer::new(Question::of(column), reply),
         };
@@ -110,6 +119,7 @@ fn of_cell<'r>(
         is_for_marketing: column.is_for_marketing || consent.is_open(),
         is_decided,
         is_stored: false,
+        is_assumed: false,
         overrides_sms: counts
             && column.medium == Some(Medium::WhatsApp)
             && (is_yes || consent == Consent::Denied),
@@ -152,14 +162,6 @@ fn read(
         };
         return Some((consent, true));
     }
-    // An import stores a no for all campaigns, so a question such as `Member?` is not enough.
-    if wanted == Wanted::Contacts && row.only.is_declined(name, "no") && names_offers(name) {
-        if says_yes(text) {
-            return Some((Consent::Given, true));
-        } else if says_no(text) {
-            return Some((Consent::Denied, true));
-        }
-    }
     let consent = match column.read(text) {
         Some(Consent::Unanswered) if !cell.declared_yes.is_empty() => Consent::Unclear,
         Some(consent) if is_stored => consent.refusal(true).map(|_| Consent::Stopped)?,
@@ -176,7 +178,10 @@ fn add_stored<'r>(all: &mut Vec<Statement<'r>>, cell: &Cell<'r>, row: &Row<'_, '
         // Somebody has edited the cell, and may have meant a no.
         let unreadable = || Answer::new(Question::Marketing, Reply::Unclear);
         let answer = Answer::parse(part).unwrap_or_else(unreadable);
-        let is_decided = answer.question == Question::Mark && selects_marks(row, &answer.column);
+        let is_decided = match answer.question {
+            Question::Assumed => takes_assumed_no(row, &answer.column),
+            question => question.is_mark() && selects_marks(row, &answer.column),
+        };
         let statement = of_stored(answer, cell.column);
         all.push(Statement {
             is_decided,
@@ -186,13 +191,15 @@ fn add_stored<'r>(all: &mut Vec<Statement<'r>>, cell: &Cell<'r>, row: &Row<'_, '
     }
 }
 
+fn takes_assumed_no(row: &Row<'_, '_>, column: &str) -> bool {
+    let takes_no = |name| is_recorded_name(column, name) && row.only.decides(name, "no");
+    row.asked.ignores(column) || row.only.columns().any(takes_no)
+}
+
 /// Whether the filter takes the marks of a column, as `Status=*` and `Status=Blocked` do.
 fn selects_marks(row: &Row<'_, '_>, column: &str) -> bool {
-    let mut named = row.only.columns().filter(|name| mark_name(name) == column);
-    named.any(|name| {
-        let mut choices = row.only.choices(name);
-        choices.any(|choice| choice.takes_any_value() || is_mark(name, &choice.value))
-    })
+    let mut choices = row.only.columns().flat_map(|name| row.only.choices(name));
+    choices.any(|choice| choice.overridden_column().is_some_and(|own| own == column))
 }
 
 pub(super) fn of_answers(answers: &Answers) -> Vec<Statement<'static>> {
@@ -203,7 +210,7 @@ pub(super) fn of_answers(answers: &Answers) -> Vec<Statement<'static>> {
 fn of_stored(mut answer: Answer, column: &str) -> Statement<'_> {
     let question = answer.question;
     let consent = match answer.reply {
-        Reply::No if question != Question::Mark => Consent::Denied,
+        Reply::No if !question.is_mark() => Consent::Denied,
         // Like a mark, an unclear answer is a guess, which stops marketing at most.
         _ if answer.is_obstacle() => Consent::Stopped,
         _ => Consent::Dated,
@@ -221,6 +228,7 @@ fn of_stored(mut answer: Answer, column: &str) -> Statement<'_> {
         is_for_marketing: question.is_for_marketing(),
         is_decided: false,
         is_stored: true,
+        is_assumed: question == Question::Assumed,
         overrides_sms: question.medium() == Some(Medium::WhatsApp) && consent != Consent::Stopped,
         answer: Some(answer),
     }

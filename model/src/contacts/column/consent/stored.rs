@@ -7,9 +7,12 @@ use crate::contacts::column::{ColumnNames, Filter};
 use crate::contacts::{Contact, STANDARD};
 use crate::message::Purpose;
 
-/// Each column of contacts that can be about consent, with the values that are declared to mean yes.
 #[derive(Debug)]
-pub struct StoredConsent(FxHashMap<String, (ConsentColumn, Vec<String>)>);
+pub struct StoredConsent {
+    /// Each column of contacts that can be about consent, with the values that are declared to mean yes.
+    columns: FxHashMap<String, (ConsentColumn, Vec<String>)>,
+    asked: AskedColumns,
+}
 
 impl StoredConsent {
     /// `shown` has those of the `names` whose cells the message shows.
@@ -19,7 +22,10 @@ impl StoredConsent {
             let declared_yes = asked.declared_yes(name).to_vec();
             Some(((*name).to_owned(), (column, declared_yes)))
         });
-        Self(columns.collect())
+        Self {
+            columns: columns.collect(),
+            asked: asked.clone(),
+        }
     }
 
     /// Whether a contact may get marketing that has no filter, and shows none of its cells.
@@ -43,11 +49,12 @@ impl StoredConsent {
         self.agrees(contact, &Filter::default(), Purpose::Marketing)
     }
 
-    /// Whether a contact would get no marketing even without the noes that are also opt-outs. Only
+    /// Whether a contact would get no marketing even without its opt-outs and lasting marks. Only
     /// these outlive its deletion.
     pub fn stops_without_opt_out(&self, contact: &Contact) -> bool {
         let mut rest = contact.clone();
-        rest.answers = contact.answers.without_opt_outs();
+        rest.end_marks();
+        rest.answers = rest.answers.without_opt_outs();
         rest.answers
             .remove_lifted_cells(&contact.answers, &mut rest.columns);
         !self.agrees_to_marketing(&rest)
@@ -56,7 +63,7 @@ impl StoredConsent {
     pub fn agrees(&self, contact: &Contact, only: &Filter, purpose: Purpose) -> bool {
         let answers = contact.answers.to_string();
         let cells = contact.cells().chain([(ANSWERS_COLUMN, answers.as_str())]);
-        let cell = |(name, text)| match self.0.get::<str>(name) {
+        let cell = |(name, text)| match self.columns.get::<str>(name) {
             Some((kind, declared_yes)) => Cell {
                 declared_yes,
                 ..Cell::plain(name, text, Some(*kind))
@@ -64,7 +71,10 @@ impl StoredConsent {
             None => Cell::plain(name, text, None),
         };
         let cells = Vec::from_iter(cells.map(cell));
-        let row = Row::new(&cells, only, true);
+        let row = Row {
+            asked: &self.asked,
+            ..Row::new(&cells, only, true)
+        };
         judge(&row, Wanted::for_purpose(purpose)).verdict == RowDecision::Send
     }
 }

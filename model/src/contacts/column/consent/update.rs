@@ -26,7 +26,7 @@ impl Answers {
     /// Without `noes`, which a deleted contact no longer has, these are all that say yes.
     pub fn columns_that_lift(&self, noes: &Self) -> Vec<String> {
         let ends = |yes: &Answer, no: &Answer| {
-            yes.asks_again(no) || (no.question.is_about_other_channel() && yes.settles(no))
+            yes.asks_again(no) || (no.question.yields_to_whatsapp() && yes.settles(no))
         };
         let lifts = |yes: &&Answer| noes.is_empty() || noes.iter().any(|no| ends(yes, no));
         let columns = self.iter().filter(lifts).flat_map(Answer::columns);
@@ -37,7 +37,7 @@ impl Answers {
     fn stored_reply(&self, answer: &Answer, is_new: bool) -> Option<Reply> {
         let known = self.to_question_of(answer).map(|known| known.reply);
         match answer.reply {
-            _ if answer.question == Question::Mark => None,
+            _ if answer.question.is_mark() || answer.question == Question::Assumed => None,
             Reply::NoObjection => known.is_none().then_some(Reply::NoObjection),
             Reply::Yes | Reply::EarlierYes => {
                 // The yes in an export only repeats a stored one, and so is no further origin.
@@ -56,10 +56,10 @@ impl Answers {
 
 /// Whether an answer that is not a no takes the place of an earlier one.
 fn replaces(answer: &Answer, earlier: &Answer) -> bool {
-    let mut imports = answer.imports.iter();
-    let is_same_import = imports.any(|import| earlier.imports.contains(import));
+    // The marks that an import cannot end are added to its rows.
+    let is_later = answer.import > earlier.import || earlier.question.is_mark();
     match earlier.reply {
-        Reply::No => answer.asks_again(earlier) && answer.reply == Reply::Yes && !is_same_import,
+        Reply::No => answer.asks_again(earlier) && answer.reply == Reply::Yes && is_later,
         Reply::NeverAsked => answer.settles(earlier),
         Reply::Unclear => answer.asks_again(earlier) && answer.is_yes(),
         _ => answer.asks_again(earlier) && answer.reply == Reply::Other,

@@ -21,11 +21,11 @@ const OF_ANY_BLOCK: [&str; 17] = [
     code::NUMBER_OR_VERSION,
     code::COUNTRY_COLUMN_IGNORED,
     code::NUMBERS_ALSO_ABROAD,
+    code::CONSENT_ASSUMED,
     code::CONSENT_DOUBTED,
     code::CONSENT_REFUSED_LATE,
     code::CONDITION_UNMET_LATE,
     code::CONSENT_REFUSED_EARLIER,
-    code::OPT_OUTS_TOO_WIDE,
 ];
 
 /// Warnings that no row has something. They hold only if every block has them.

@@ -229,11 +229,12 @@ impl Engine {
     }
 
     /// Reads the settings that other nodes may have changed: the hold after a restore, the
-    /// marketing caps, and what possible opt-outs stop.
+    /// marketing caps, what possible opt-outs stop, and whether marketing waits for the migration.
     async fn read_shared_settings(self) -> Result<Round, DutyError> {
         self.instances().check_hold().await;
         let caps = self.marketing_caps().read_settings().await;
         self.opt_outs().read_choices(self.directory()).await;
+        self.opt_outs().follow_migration().await?;
         caps?;
         Ok(Round::Done)
     }

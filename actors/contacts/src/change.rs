@@ -69,6 +69,18 @@ impl Contacts {
         Ok(())
     }
 
+    /// Ends the lasting marks of a person, also in the cells of their contacts. Returns whether they
+    /// had any.
+    #[boxed]
+    pub async fn end_marks(
+        &self,
+        account: AccountId,
+        person: &[Address],
+    ) -> Result<bool, ContactError> {
+        let change = Change::EndMarks(person.to_vec());
+        Ok(self.change(account, change).await?.changed > 0)
+    }
+
     /// Deletes the phone numbers of a person that an earlier version has stored without a contact.
     #[boxed]
     pub async fn free_phones(
@@ -103,7 +115,7 @@ impl Contacts {
             Action::Delete | Action::DeleteColumn(_) => {
                 pressure.refuse_from(DiskPressure::Reserve)?;
             }
-            Action::LiftAnswers => {}
+            Action::LiftAnswers | Action::EnterMarks => {}
         }
         Ok(self
             .change(account, Change::Each(action, ids))

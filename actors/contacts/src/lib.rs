@@ -11,6 +11,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustc_hash::FxHashSet;
 use tokio::sync::Semaphore;
+use zajil_actors_limits::opt_outs::OptOuts;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::AccountId;
@@ -32,7 +33,9 @@ mod selection;
 pub mod writer;
 
 pub use columns::READER_SEARCH_ROWS;
-pub use import::{Decisions, ImportEffect, ListImport, ListRow, Mode, RowContent, RowImport};
+pub use import::{
+    BEGUN_IMPORTS, Decisions, ImportEffect, ListImport, ListRow, Mode, RowContent, RowImport,
+};
 pub use list::ContactFilter;
 pub use matching::{MatchAction, MatchProgress, Matching};
 pub use scan::ContactScan;
@@ -50,6 +53,7 @@ pub struct Contacts(Arc<Shared>);
 
 struct Shared {
     node: Arc<NodeContext>,
+    opt_outs: OptOuts,
     queues: Arc<writer::Queues>,
     searching: Semaphore,
     /// The accounts whose unused columns this node is forgetting.
@@ -66,12 +70,13 @@ pub enum ContactError {
 }
 
 impl Contacts {
-    pub fn new(node: Arc<NodeContext>) -> Self {
+    pub fn new(node: Arc<NodeContext>, opt_outs: OptOuts) -> Self {
         Self(Arc::new(Shared {
             queues: Arc::default(),
             searching: Semaphore::new(MAX_CONCURRENT_SEARCHES),
             forgetting: Mutex::default(),
             node,
+            opt_outs,
         }))
     }
 

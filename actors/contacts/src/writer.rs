@@ -17,6 +17,7 @@ use zajil_storage::{Row, RowKey, RowWrite, StoreError};
 use crate::Contacts;
 
 mod account_rows;
+mod consent;
 mod load;
 mod queue;
 mod turn;
@@ -50,6 +51,8 @@ pub(crate) enum Job {
     /// The row is deleted in the same step, if the change applies.
     Change(Change, Option<Key>),
     DeleteRows(Vec<Key>),
+    /// With the hash of the `import_id`.
+    BeginImport(Option<u64>),
     /// One step of the search for unused names of columns.
     SearchHolders,
     /// One step of the [recount](crate::earlier::recount).
@@ -74,6 +77,7 @@ pub(crate) struct Step {
     /// Changes that must come first. They take this turn, and the job is submitted again.
     pub(crate) changes: Vec<Change>,
     pub(crate) has_more: bool,
+    pub(crate) done: Done,
 }
 
 /// What one turn takes at most.

@@ -22,6 +22,7 @@ use zajil_model::instance::pace::CapUsage;
 use zajil_model::instance::wait::WaitStatus;
 use zajil_model::message::refusal::{ChannelError, Failure, Reason};
 use zajil_model::message::{MediaFile, MessageRef, Purpose};
+use zajil_model::opt_outs::suppression::MarkOverride;
 use zajil_model::people::zone::Zone;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
@@ -85,6 +86,8 @@ pub struct PartRules {
     /// The versions of its template with which rows may be sent.
     #[serde(default)]
     pub reviewed: Option<Arc<[TemplateVersion]>>,
+    #[serde(default)]
+    pub despite: MarkOverride,
 }
 
 impl PartState {

@@ -95,7 +95,9 @@ impl Features {
         let instances = Instances::new(context, channel_management.clone());
         instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
-        let contacts = Contacts::new(node.clone());
+        let senders = Arc::new(instances.clone());
+        let opt_outs = OptOuts::new(node.clone(), list.clone(), senders, feed.clone());
+        let contacts = Contacts::new(node.clone(), opt_outs.clone());
         let records = (&directory, &contacts, templates);
         let batches = start_batches(
             &node,
@@ -107,12 +109,6 @@ impl Features {
         .await;
         batch_reader.connect(&batches);
         let queries = WithoutErased::new(&node.queries, &list);
-        let opt_outs = OptOuts::new(
-            node.clone(),
-            list,
-            Arc::new(instances.clone()),
-            feed.clone(),
-        );
         let channel_templates = ChannelTemplates::new(
             node.clone(),
             directory.clone(),

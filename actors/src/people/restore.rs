@@ -26,13 +26,10 @@ impl People {
         let (erasures, others): (Vec<_>, Vec<_>) = requests
             .into_iter()
             .partition(|request| request.wish == Wish::Erase);
-        let opt_outs = others
-            .iter()
-            .filter(|request| matches!(request.wish, Wish::Stop(_) | Wish::PossibleStop(_)))
-            .count();
+        let count = |is: fn(Wish) -> bool| others.iter().filter(|other| is(other.wish)).count();
         let carried = CarriedOver {
-            opt_outs,
-            opt_ins: others.len() - opt_outs,
+            opt_outs: count(|wish| matches!(wish, Wish::Stop(_) | Wish::PossibleStop(_))),
+            opt_ins: count(|wish| matches!(wish, Wish::Start(_) | Wish::Dismiss)),
             erasures: erasures.len(),
             ..CarriedOver::default()
         };

@@ -80,7 +80,7 @@ impl Shop {
         let rows = self
             .at(node)
             .import_rows(account, ImportOptions::default(), Mode::Store);
-        let mut import = rows.of_list(engine.opt_outs(), being_erased, None, &|_| {});
+        let mut import = rows.of_list(being_erased, None, &|_| {});
         import.import(vec![row]).await.unwrap();
         import.counts.added
     }

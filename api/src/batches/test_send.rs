@@ -6,6 +6,7 @@ use zajil_contract::batches::{TestBatch, TestMessage};
 use zajil_contract::validate::{ValidationReport, field};
 use zajil_model::id::InstanceId;
 use zajil_model::message::{Lane, Message, MessageRef};
+use zajil_model::opt_outs::suppression::Obstacle;
 use zajil_model::people::address::Address;
 use zajil_model::problem;
 
@@ -65,13 +66,10 @@ pub(super) async fn read_recipients(
     let mut recipients = Vec::new();
     for (index, text) in written.iter().enumerate() {
         let address = field::read_address(text, record.country).and_then(|to| {
-            let purpose = record.text.purpose();
-            if opt_outs.has_opted_out(&to, purpose) {
-                Err(problem::test_recipient_opted_out())
-            } else if opt_outs.suppresses(&to, purpose) {
-                Err(problem::possibly_opted_out())
-            } else {
-                Ok(to)
+            match opt_outs.obstacle(&to, record.text.purpose()) {
+                Some(Obstacle::OptOut) => Err(problem::test_recipient_opted_out()),
+                Some(obstacle) => Err(outgoing::obstacle_error(obstacle)),
+                None => Ok(to),
             }
         });
         recipients.extend(report.check(&format!("recipients.{index}"), address));

@@ -149,7 +149,8 @@ async fn send_message(
     };
     let answer = |sent: PendingSend<'_>| show_accepted(&sent, &input, is_template);
     let report = ValidationReport::default();
-    sends::send(call, draft, report, answer).await
+    let sent = sends::send(call, draft, report, answer).await;
+    sent.map_err(error::of_mark)
 }
 
 /// Refuses a login code that would expire in the queue, so that the program can send it another way.

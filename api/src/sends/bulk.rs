@@ -235,10 +235,8 @@ async fn validate_item(
         is_login_code: own_delivery.is_login_code,
     };
     let purpose = delivery.purpose.unwrap_or(Purpose::Service);
-    if optouts.has_opted_out(&recipient, purpose) {
-        report.add_error("recipient", problem::opted_out());
-    } else if optouts.suppresses(&recipient, purpose) {
-        report.add_error("recipient", problem::possibly_opted_out());
+    if let Some(obstacle) = optouts.obstacle(&recipient, purpose) {
+        report.add_error("recipient", outgoing::obstacle_error(obstacle));
     } else if consent.refuses(caller, contact.as_deref(), purpose).await? {
         report.add_error("recipient", problem::gets_no_marketing());
     }

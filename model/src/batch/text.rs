@@ -2,12 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::audience::SourceKind;
 use super::languages::Languages;
 use super::review::ReviewedVersions;
 use crate::channel_templates::ChannelTemplate;
 use crate::contacts::column::{Condition, DateOrder, Filter};
 use crate::id::TemplateId;
 use crate::message::{MediaMessage, Payload, Purpose};
+use crate::opt_outs::suppression::{MarkOverride, Obstacle};
 
 mod translations;
 
@@ -50,6 +52,11 @@ pub struct BatchText {
 impl BatchText {
     pub fn filter(&self) -> Filter {
         Filter::new(&self.only, self.date_order)
+    }
+
+    /// Whether a row is stopped by an obstacle. The filter can override a mark.
+    pub fn obeys(&self, obstacle: Obstacle, row: Option<SourceKind>) -> bool {
+        !obstacle.is_mark() || MarkOverride::of(&self.only).for_row(row).obeys(obstacle)
     }
 
     /// Returns the purpose of the messages. The category of a channel template overrides the

@@ -5,13 +5,18 @@ use rustc_hash::FxHashMap;
 use super::import::ImportRow;
 use super::{Change, Contact, ContactGroup, notations};
 use crate::contacts::column::ColumnNames;
-use crate::contacts::column::consent::{Answers, ImportTag};
+use crate::contacts::column::consent::{Answers, ImportNumber};
 use crate::id::{ContactId, Shard, Tick};
+use crate::people::address::Address;
 use crate::people::phone::Phone;
 use crate::time::Timestamp;
 
 mod apply;
 mod import;
+mod marks;
+
+pub use marks::MarkPlan;
+use marks::PersonMarks;
 
 /// Approximate stored size of a contact without its texts, together with its phone number.
 const CONTACT_BYTES: usize = 150;
@@ -44,7 +49,9 @@ pub struct Block {
     contacts: FxHashMap<ContactId, Tracked<Contact>>,
     phones: FxHashMap<Phone, Tracked<ContactId>>,
     /// What an import's left-out rows have refused, for people without a contact.
-    left_out: FxHashMap<(ImportTag, Phone), Tracked<Answers>>,
+    left_out: FxHashMap<(ImportNumber, Phone), Tracked<Answers>>,
+    /// By [`Address::consent_key`].
+    marks: FxHashMap<Address, PersonMarks>,
 }
 
 /// A value before and after the block. `None` means that it does not exist.
@@ -76,6 +83,7 @@ impl Block {
             contacts: FxHashMap::default(),
             phones: FxHashMap::default(),
             left_out: FxHashMap::default(),
+            marks: FxHashMap::default(),
         }
     }
 
@@ -91,7 +99,7 @@ impl Block {
     }
 
     /// Adds what the left-out rows of an import have refused so far for a person.
-    pub fn learn_left_out(&mut self, import: ImportTag, phone: Phone, refusals: Answers) {
+    pub fn learn_left_out(&mut self, import: ImportNumber, phone: Phone, refusals: Answers) {
         let key = (import, phone.duplicate_key());
         self.left_out
             .entry(key)
@@ -149,7 +157,7 @@ impl Block {
     }
 
     /// The phone numbers are [`Phone::duplicate_key`]s.
-    pub fn changed_left_out(&self) -> impl Iterator<Item = (ImportTag, Phone, &Answers)> {
+    pub fn changed_left_out(&self) -> impl Iterator<Item = (ImportNumber, Phone, &Answers)> {
         let changed = edits(&self.left_out);
         changed.filter_map(|((import, phone), edit)| Some((import, phone, edit.after?)))
     }

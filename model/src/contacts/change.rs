@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::import::{ImportOptions, ImportRow, RowOutcome};
 use super::{Contact, ContactChange, ContactGroup, Membership, NewContact};
-use crate::contacts::column::consent::AskedColumns;
+use crate::contacts::column::consent::{AskedColumns, ImportNumber};
 use crate::id::ContactId;
+use crate::people::address::Address;
 use crate::people::phone::Phone;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -21,6 +22,8 @@ pub enum Change {
         before: Option<Box<Contact>>,
         after: Option<Box<Contact>>,
     },
+    /// Ends the lasting marks of the person with these addresses.
+    EndMarks(Vec<Address>),
     /// Forgets those of the phone numbers whose contact an earlier version has failed to store.
     FreePhones(Vec<Phone>),
     /// Names or renames a group. Without an id, it gets a new one.
@@ -43,6 +46,8 @@ pub enum Action {
     Delete,
     DeleteColumn(String),
     LiftAnswers,
+    /// Enters the lasting marks that an earlier version has stored only in the contact.
+    EnterMarks,
 }
 
 /// The result of a [`Change`].
@@ -54,6 +59,8 @@ pub struct Done {
     pub contact: Option<Contact>,
     /// The group that was named or found.
     pub group: Option<ContactGroup>,
+    /// The import that has begun.
+    pub import: ImportNumber,
     /// One outcome for each imported row, apart from those in `rest`.
     pub rows: Vec<RowOutcome>,
     /// The part of the change for which the block had no room.
@@ -90,6 +97,7 @@ impl Change {
             Self::Update(_, change) => Vec::from_iter(change.phone),
             Self::Import(_, rows) => rows.iter().map(|row| row.contact.phone).collect(),
             Self::Replace { after, .. } => after.iter().map(|new| new.phone).collect(),
+            Self::EndMarks(person) => person.iter().filter_map(Address::phone).collect(),
             Self::FreePhones(phones) => phones.clone(),
             _ => Vec::new(),
         }
@@ -115,6 +123,11 @@ impl Change {
             Self::Each(Action::Delete, _) | Self::Replace { .. } => true,
             _ => false,
         }
+    }
+
+    /// Whether the block must know the entered marks of the people whom the change names.
+    pub const fn needs_marks(&self) -> bool {
+        !matches!(self, Self::Each(Action::Group(..), _))
     }
 
     /// Whether the block must know the names of the account's columns.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Contact, LABEL, NAME, NewContact};
 use crate::contacts::column::CellChange;
-use crate::contacts::column::consent::{Answer, Answers, ImportTag, Question, Reply, TakeBack};
+use crate::contacts::column::consent::{Answer, Answers, ImportNumber, Reply, TakeBack};
 use crate::time::Timestamp;
 
 mod counts;
@@ -18,8 +18,11 @@ pub use overruled::{MAX_EXAMPLES, Overruled, OverrulingColumn};
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct ImportOptions {
-    pub import: ImportTag,
+    pub import: ImportNumber,
     pub updates_names: bool,
+    /// Whether the answers of each row include the marks among its cells, so that the cells need not
+    /// be read again. A filter can keep a mark out of the answers.
+    pub has_all_marks: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -94,17 +97,23 @@ impl ImportRow {
 }
 
 impl ImportOptions {
-    /// A contact keeps its number as it was first written.
+    /// `latest` is the import that has begun last. A contact keeps its number as it was first written.
     pub(super) fn merge(
         self,
         mut row: ImportRow,
         contact: &mut Contact,
         is_new: bool,
+        latest: ImportNumber,
     ) -> RowOutcome {
-        // No row takes back a stop mark that an earlier row of the same import has given.
-        row.answers
-            .include(&contact.imported_marks.marks_of(self.import));
-        contact.imported_marks.note_marks(&row.answers, self.import);
+        let noted = &mut contact.imported_marks;
+        noted.note_marks(&row.answers, latest);
+        if !self.has_all_marks {
+            let label = row.contact.label.iter().map(|text| (LABEL, text.as_str()));
+            let cells = &mut label.chain(row.contact.columns.iter());
+            noted.note_marks(&Answers::default().with_marks_of(cells), latest);
+        }
+        // No row ends a mark that was given since its import began.
+        row.answers.include(&noted.marks_since(self.import));
         let answers = contact.answers.clone();
         row.take_back.apply(&mut contact.answers);
         contact.answers.update(&row.answers, is_new);
@@ -117,7 +126,7 @@ impl ImportOptions {
         let is_open = |open: &Answer| open.reply != Reply::No && row.answers.has(Reply::NeverAsked);
         let had_agreed = before.is_none() && answers.iter().any(Answer::is_yes);
         let has_lost_yes = had_agreed && obstacle.as_ref().is_some_and(is_open);
-        let clear_no = before.filter(|no| no.reply == Reply::No && no.question != Question::Mark);
+        let clear_no = before.filter(|no| no.reply == Reply::No && !no.question.is_mark());
         let earlier_noes = clear_no.map(|_| answers.refusals().without_marks());
         RowOutcome {
             has_contact: true,
@@ -153,10 +162,10 @@ impl ImportOptions {
         }
         let dropped_columns = contact.columns.merge(&row.columns);
         let has_kept_mark = contact.follow_columns(&before, &row.columns);
-        let mut kept = std::mem::take(&mut contact.answers);
-        kept.keep_unstored_marks(&imported.answers, &mut contact.cells());
-        kept.remove_lifted_cells(answers, &mut contact.columns);
-        contact.answers = kept;
+        contact.keep_marks(&imported.answers);
+        contact
+            .answers
+            .remove_lifted_cells(answers, &mut contact.columns);
         let has_other_columns = !is_new && contact.columns != before;
         if has_other_columns {
             changes.extend(CellChange::between(&before, &contact.columns));

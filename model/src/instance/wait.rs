@@ -88,6 +88,8 @@ pub enum WaitDetail {
     /// Batches wait until the node believes its clock again.
     Clock,
     Brake(BrakeCause),
+    /// Marketing waits until the marks of stored contacts are entered.
+    Migration,
 }
 
 impl WaitStatus {
@@ -145,7 +147,8 @@ impl WaitStatus {
                     WaitDetail::Stalled
                     | WaitDetail::DiskFull
                     | WaitDetail::CapUnread
-                    | WaitDetail::Brake(_),
+                    | WaitDetail::Brake(_)
+                    | WaitDetail::Migration,
                 ),
             )
             | (WaitReason::Offline | WaitReason::Paused, _) => false,

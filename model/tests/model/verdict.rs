@@ -12,6 +12,7 @@ use zajil_model::instance::verdict::{
 use zajil_model::instance::wait::{STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
 use zajil_model::message::lifecycle::MessageEvent;
 use zajil_model::message::refusal::{Failure, Reason};
+use zajil_model::opt_outs::suppression;
 use zajil_model::time::Timestamp;
 
 const LATER: Timestamp = Timestamp::from_seconds(1_800_000_000);
@@ -67,6 +68,7 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::Hold, WaitStatus::held(&MARKETING_HOLD), |_, message| {
             message.hold = Some(&MARKETING_HOLD);
         }),
+        obstacle(Cause::Migration, WaitStatus::new(Schedule, None).with(WaitDetail::Migration), |_, message| message.awaits_marks = true),
         obstacle(Cause::Clock, WaitStatus::new(Offline, None).with(WaitDetail::Clock), |_, message| message.awaits_clock = true),
         obstacle(Cause::Callbacks, open(Offline).with(WaitDetail::CallbacksStopped), |_, message| {
             message.awaits_callbacks = true;
@@ -200,7 +202,7 @@ fn unread_opt_outs_become_a_problem_and_then_a_stall() {
 #[test]
 fn opt_out_settles_a_held_message_at_its_turn() {
     let message = MessageFacts {
-        has_opted_out: true,
+        obstacle: Some(suppression::Obstacle::OptOut),
         hold: Some(&MARKETING_HOLD),
         ..MessageFacts::default()
     };

@@ -15,6 +15,7 @@ use zajil_actors_runtime::rows::{
 };
 use zajil_model::batch::{BatchRecord, BatchState, Progress};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
+use zajil_model::opt_outs::suppression::MarkOverride;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
@@ -319,6 +320,7 @@ pub fn state_for_part(record: &BatchRecord, instance: InstanceId) -> PartState {
                 .iter()
                 .any(|rows| rows.may_repeat_reminder()),
         reviewed: chosen.map(|chosen| chosen.reviewed_versions()),
+        despite: MarkOverride::of(&record.text.only),
     };
     PartState {
         phase,

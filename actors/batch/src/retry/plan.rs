@@ -177,7 +177,12 @@ impl Batches {
                 &record.message().recipient,
                 record.state.ended_at.unwrap_or(now),
             );
-            let has_opted_out = opt_outs.suppresses(to, purpose);
+            let obeys = |obstacle| {
+                plan.source
+                    .text
+                    .obeys(obstacle, record.message().copied_from)
+            };
+            let has_opted_out = opt_outs.obstacle(to, purpose).is_some_and(obeys);
             let is_left_out = opt_outs.is_erased(to, record.stored_since())
                 || (has_opted_out && !is_first)
                 || (resumed.is_some() && ended_at > ended_by);

@@ -5,7 +5,7 @@ use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_actors_reading::RowSource;
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::cohort::Cohort;
-use zajil_model::batch::{BatchRecord, LeftOut, Progress};
+use zajil_model::batch::{BatchRecord, Progress};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -70,13 +70,15 @@ pub(crate) fn convert(
         let (to, origin_at) = (&row.message.recipient, row.message.origin_at);
         if origin_at.is_some_and(|at| suppressed.is_erased(to, at)) {
             progress.suppressed += 1;
-        } else if suppressed.suppresses(to, record.text.purpose()) {
+        } else if let Some(obstacle) = suppressed.obstacle(to, record.text.purpose())
+            && record.text.obeys(obstacle, row.message.copied_from)
+        {
             let source = RowSource {
                 line: row.message.line(),
                 origin_at,
                 ..RowSource::default()
             };
-            let (why, position) = (LeftOut::OptedOut, progress.rows_received - 1);
+            let (why, position) = (obstacle.left_out(), progress.rows_received - 1);
             progress.leave_out(why, false);
             let row = LeftOutRow::new(Some(to.clone()), why, position, &source);
             receipt.left_out.push(row);

@@ -97,6 +97,7 @@ impl ListImport<'_> {
         let rows = block.iter().zip(take_backs);
         let rows = rows.map(|(row, taken)| (row.person.clone(), &row.answers, taken));
         let (account, rows) = (self.rows.account, Vec::from_iter(rows));
-        Ok(self.opt_outs.weigh_answers(account, &rows).await?)
+        let opt_outs = &self.rows.contacts.0.opt_outs;
+        Ok(opt_outs.weigh_answers(account, &rows).await?)
     }
 }

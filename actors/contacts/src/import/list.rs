@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
-use zajil_actors_limits::opt_outs::OptOuts;
 use zajil_model::contacts::column::Columns;
 use zajil_model::contacts::column::consent::Answers;
 use zajil_model::contacts::import::{ImportCounts, ImportRow, Said};
@@ -50,7 +49,6 @@ pub struct ListImport<'a> {
     pub counts: ImportCounts,
     pub decisions: Decisions,
     pub(super) rows: RowImport<'a>,
-    pub(super) opt_outs: &'a OptOuts,
     /// Whether each person of a preview can get marketing, so that several rows count once.
     previewed: FxHashMap<Phone, bool>,
     /// The people whose erasure is unfinished, by [`Address::consent_key`].
@@ -65,7 +63,6 @@ pub struct ListImport<'a> {
 impl<'a> RowImport<'a> {
     pub fn of_list(
         self,
-        opt_outs: &'a OptOuts,
         being_erased: BTreeSet<Address>,
         group: Option<i64>,
         report: &'a (dyn Fn(ImportEffect) + Sync),
@@ -74,7 +71,6 @@ impl<'a> RowImport<'a> {
             counts: ImportCounts::default(),
             decisions: Decisions::default(),
             rows: self,
-            opt_outs,
             previewed: FxHashMap::default(),
             being_erased,
             group,
@@ -85,18 +81,17 @@ impl<'a> RowImport<'a> {
 }
 
 impl ListImport<'_> {
-    /// The opt-outs come first, so that no contact is stored without its opt-out. They need no
-    /// writer of contacts.
+    /// New opt-outs are entered here, so that the writer of contacts does not wait for their barrier.
     #[boxed]
     pub async fn import(&mut self, mut block: Vec<ListRow>) -> Result<(), ContactError> {
-        let account = self.rows.account;
+        let (account, opt_outs) = (self.rows.account, &self.rows.contacts.0.opt_outs);
         let (take_backs, weighed) = self.weigh(&mut block).await?;
         if self.rows.mode == Mode::Store && weighed.changes_opt_outs() {
             self.report_change();
-            let applied = self.opt_outs.apply_answers(account, &weighed).await;
-            applied.inspect_err(|_| self.report_doubt())?;
+            let entered = opt_outs.suppress_many(account, &weighed.entries).await;
+            entered.inspect_err(|_| self.report_doubt())?;
         }
-        let suppressions = self.opt_outs.list().suppressions(account).await?;
+        let suppressions = opt_outs.list().suppressions(account).await?;
         let (mut rows, mut said, mut reachable) = (Vec::new(), Vec::new(), Vec::new());
         for (mut row, take_back) in block.into_iter().zip(take_backs) {
             self.counts.declined += u64::from(!row.answers.opt_outs().is_empty());
@@ -110,12 +105,14 @@ impl ListImport<'_> {
                 let is_stopped = if is_lifted {
                     suppressions.consent(&row.person).person.scope().is_some()
                 } else {
-                    suppressions.suppresses(&row.person, Purpose::Marketing)
+                    // The previewed contact tells whether a mark stays.
+                    let obstacle = suppressions.obstacle(&row.person, Purpose::Marketing);
+                    obstacle.is_some_and(|obstacle| !obstacle.is_mark())
                 };
                 reachable.push(creates.then_some((phone, !is_stopped)));
-            }
-            if let Some(refusals) = weighed.refusals_of(&row.person) {
-                row.answers.include(refusals);
+                if let Some(refusals) = weighed.refusals_of(&row.person) {
+                    row.answers.include(refusals);
+                }
             }
             let (contact, further_groups) = match row.content {
                 RowContent::Taken(contact, names) => self.place(contact, names).await?,

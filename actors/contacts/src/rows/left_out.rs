@@ -10,7 +10,7 @@ use zajil_actors_runtime::rows::{
     Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, TypedRow,
 };
 use zajil_model::contacts::Block;
-use zajil_model::contacts::column::consent::ImportTag;
+use zajil_model::contacts::column::consent::ImportNumber;
 use zajil_model::id::AccountId;
 use zajil_model::people::address::Address;
 use zajil_model::people::phone::Phone;
@@ -40,7 +40,7 @@ const ANYBODY: u64 = 0;
 /// Tells a block what an import has stored for these people today or yesterday.
 pub(crate) async fn load(
     store: &dyn RowStore,
-    (account, import): (AccountId, ImportTag),
+    (account, import): (AccountId, ImportNumber),
     phones: &[Phone],
     today: Day,
     block: &mut Block,
@@ -67,26 +67,26 @@ pub(crate) async fn load(
 
 pub(crate) fn writes(account: AccountId, block: &Block, today: Day) -> Vec<RowWrite> {
     let (mut rows, mut imports) = (RowGroup::default(), BTreeSet::new());
-    let mut put = |import: ImportTag, person, refusals: &String| {
+    let mut put = |import: ImportNumber, person, refusals: &String| {
         let (spread, sort) = key(account, import, person);
         rows.put(&LEFT_OUT, today, spread, sort, refusals);
     };
     for (import, phone, refusals) in block.changed_left_out() {
         put(import, hash(phone), &refusals.clone().into());
-        if imports.insert(import.number()) {
+        if imports.insert(import) {
             put(import, ANYBODY, &String::new());
         }
     }
     rows.with_periods(&mut BTreeSet::new())
 }
 
-fn row(day: Day, account: AccountId, import: ImportTag, person: u64) -> TypedRow<String> {
+fn row(day: Day, account: AccountId, import: ImportNumber, person: u64) -> TypedRow<String> {
     let (spread, sort) = key(account, import, person);
     LEFT_OUT.row(day, spread, sort)
 }
 
-fn key(account: AccountId, import: ImportTag, person: u64) -> (u64, (AccountId, u64, u64)) {
-    let import = u64::from(import.number());
+fn key(account: AccountId, import: ImportNumber, person: u64) -> (u64, (AccountId, u64, u64)) {
+    let import = import.0;
     (import ^ person, (account, import, person))
 }
 

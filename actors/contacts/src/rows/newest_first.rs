@@ -50,11 +50,15 @@ impl<'a, V: Send + Sync> NewestFirst<'a, V> {
     }
 
     pub(crate) async fn next(&mut self) -> Result<Option<(ContactId, V)>, StoreError> {
+        let row = self.next_row().await?;
+        row.map(|(id, row)| Ok((id, row.value()?))).transpose()
+    }
+
+    pub(crate) async fn next_row(&mut self) -> Result<Option<Undecoded<V>>, StoreError> {
         while self.ready.is_empty() && !(self.partitions.is_empty() && self.unread.is_empty()) {
             self.read_more().await?;
         }
-        let row = self.ready.pop();
-        row.map(|(id, row)| Ok((id, row.value()?))).transpose()
+        Ok(self.ready.pop())
     }
 
     /// Returns fewer than `limit` rows only at the end.

@@ -1,9 +1,10 @@
-//! Reads the contacts and phone numbers that some changes need into a block.
+//! Reads the contacts, phone numbers and marks that some changes need into a block.
 
 use rustc_hash::FxHashMap;
 use zajil_actors_runtime::rows::TypedRow;
 use zajil_model::contacts::{Block, Change, Contact, notations};
 use zajil_model::id::{AccountId, ContactId};
+use zajil_model::people::address::Address;
 use zajil_model::people::phone::Phone;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
@@ -38,10 +39,24 @@ impl Contacts {
         let contacts = freeing.flat_map(|change| change.ids());
         let phones = Vec::from_iter(contacts.filter_map(|id| Some(block.contact(id)?.phone)));
         self.load_phones(account, &phones, block).await?;
+        let mut people = Vec::new();
         for change in changes {
+            if change.needs_marks() {
+                let ids = change.ids().into_iter();
+                let phones = ids.filter_map(|id| Some(block.contact(id)?.phone));
+                people.extend(phones.chain(change.phones()).map(Address::from));
+            }
+            if let Change::EndMarks(person) = change {
+                people.extend_from_slice(person);
+            }
             if let Change::Import(options, _) = change {
                 let (import, today) = ((account, options.import), self.0.node.clock.now().day());
                 left_out::load(self.store(), import, &change.phones(), today, block).await?;
+            }
+        }
+        if !people.is_empty() {
+            for (person, marks) in self.0.opt_outs.marks_among(account, people).await? {
+                block.learn_marks(person, marks);
             }
         }
         Ok(rows)

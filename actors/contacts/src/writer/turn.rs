@@ -1,13 +1,21 @@
 //! One turn of the writer: it reads, decides, and stores the result in one step.
 
 use zajil_actors_runtime::EngineError;
-use zajil_model::contacts::{Block, Change, Done, NewIds};
+use zajil_model::contacts::{Block, Change, NewIds};
 use zajil_model::id::{AccountId, Epoch};
+use zajil_model::opt_outs::suppression::OptOutRequest;
 use zajil_storage::{Entry, RowWrite, StoreError};
 use zajil_tasks::boxed;
 
 use super::{AccountRows, Job, Key, Step, WriterReply, writes};
 use crate::Contacts;
+
+#[derive(Default)]
+struct Decided {
+    writes: Vec<RowWrite>,
+    answers: Vec<WriterReply>,
+    ended_marks: Vec<OptOutRequest>,
+}
 
 impl Contacts {
     /// `jobs` are changes, or one job of another kind. Returns an answer for each.
@@ -25,29 +33,39 @@ impl Contacts {
                 Job::DeleteRows(keys) => {
                     step.writes = keys.into_iter().filter_map(Key::deletion).collect();
                 }
+                Job::BeginImport(id) => step = self.begin_step(account, id).await?,
                 Job::SearchHolders => step = self.search_step(account).await?,
                 Job::Recount => step = self.recount_step(account).await?,
             }
         }
-        let (writes, answers) = if changes.is_empty() {
+        let decided = if changes.is_empty() {
+            let mut decided = Decided {
+                writes: step.writes,
+                ..Decided::default()
+            };
             if !step.changes.is_empty() {
                 let first = step.changes.into_iter().map(|change| (change, None));
-                step.writes = self.decide(account, first.collect()).await?.0;
+                decided = self.decide(account, first.collect()).await?;
             }
-            let (done, has_more) = (Ok(Done::default()), step.has_more);
-            (step.writes, vec![WriterReply { done, has_more }])
+            let (done, has_more) = (Ok(step.done), step.has_more);
+            decided.answers = vec![WriterReply { done, has_more }];
+            decided
         } else {
             self.decide(account, changes).await?
         };
-        self.append(account, epoch, writes).await?;
-        Ok(answers)
+        self.append(account, epoch, decided.writes).await?;
+        if !decided.ended_marks.is_empty() {
+            let ended = self.0.opt_outs.enter(account, decided.ended_marks).await;
+            ended.map_err(EngineError::midway)?;
+        }
+        Ok(decided.answers)
     }
 
     async fn decide(
         &self,
         account: AccountId,
-        changes: Vec<(Change, Option<Key>)>,
-    ) -> Result<(Vec<RowWrite>, Vec<WriterReply>), EngineError> {
+        mut changes: Vec<(Change, Option<Key>)>,
+    ) -> Result<Decided, EngineError> {
         let (store, now) = (self.store(), self.0.node.clock.now());
         let mut block = Block::new(now, self.limits().block);
         let all = Vec::from_iter(changes.iter().map(|(change, _)| change));
@@ -61,6 +79,7 @@ impl Contacts {
             block.new_ids = self.new_ids(account, needed).await?;
             own.spread(store, now).await?;
         }
+        self.obey_answers(account, &mut changes, &block).await?;
         let (mut answers, mut notes) = (Vec::new(), Vec::new());
         for (change, note) in changes {
             let (done, has_more) = (block.apply(change), false);
@@ -70,7 +89,11 @@ impl Contacts {
         }
         let mut writes = writes::of_block(store, &block, rows, own, now).await?;
         writes.extend(notes);
-        Ok((writes, answers))
+        Ok(Decided {
+            writes,
+            answers,
+            ended_marks: self.add_marks(account, &block).await?,
+        })
     }
 
     /// The clock of the account's shard goes from owner to owner, so newer contacts have higher ids.

@@ -2,6 +2,7 @@
 
 use zajil_model::instance::verdict::{Count, MessageFacts, NodeFacts, NumberFacts, Place};
 use zajil_model::message::{MessageRef, Purpose};
+use zajil_model::opt_outs::suppression::MarkOverride;
 use zajil_model::time::Timestamp;
 
 use crate::actor::InstanceState;
@@ -26,6 +27,16 @@ impl InstanceState {
             cap: self.cap.wait(now),
             ..NumberFacts::default()
         }
+    }
+
+    /// Returns the marks that the batch of a message overrides.
+    pub(super) fn despite(&self, message: &MessageRef) -> &MarkOverride {
+        let source = message.message().copied_from;
+        let batch = source.and(message.chunk().queue.batch());
+        let part = batch.and_then(|batch| self.inbox.part_state(batch));
+        part.map_or(MarkOverride::NONE, |part| {
+            part.rules.despite.for_row(source)
+        })
     }
 
     pub(super) fn rows_capped_until(&self) -> Option<Timestamp> {
@@ -54,6 +65,7 @@ impl InstanceState {
             hold: holds
                 .of(message, now)
                 .filter(|_| !self.review.is_trial(message, holds.saved(), now)),
+            awaits_marks: purpose() == Purpose::Marketing && self.opt_outs.awaits_marks(),
             awaits_clock: is_row && self.me.context.node.clock.is_in_doubt(),
             awaits_callbacks: !is_prepared && self.faults.delays(message.id(), purpose, now),
             repeats_until: self

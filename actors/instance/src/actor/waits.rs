@@ -105,6 +105,7 @@ impl InstanceState {
         let rows = MessageFacts {
             position: Position::Queued,
             hold,
+            awaits_marks: is_marketing && self.opt_outs.awaits_marks(),
             awaits_clock: self.me.context.node.clock.is_in_doubt(),
             awaits_callbacks: is_marketing && self.faults.delays_marketing(),
             repeats_until: self.faults.repeats_until().filter(|_| is_marketing),

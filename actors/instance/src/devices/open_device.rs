@@ -10,6 +10,7 @@ use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::instance::Instance;
 use zajil_model::instance::pairing::PairingFailure;
 use zajil_model::message::{MediaFile, Purpose};
+use zajil_model::opt_outs::suppression::Obstacle;
 use zajil_model::people::phone::Phone;
 use zajil_model::replies::inbound::{InboundMessage, Sender};
 use zajil_model::time::Timestamp;
@@ -223,9 +224,14 @@ impl Device for OpenDevice {
             .suppressions(self.instance.account)
             .await
             .map_err(failed)?;
-        Ok(person
-            .addresses()
-            .any(|address| all.suppresses(&address, purpose)))
+        let obstacles = person.addresses().map(|own| all.obstacle(&own, purpose));
+        // A mark that all addresses have was known when the message was cleared, so its batch
+        // overrides it.
+        let obstacles = Vec::from_iter(obstacles);
+        let are_marks = obstacles
+            .iter()
+            .all(|own| own.is_some_and(Obstacle::is_mark));
+        Ok(!are_marks && obstacles.iter().any(Option::is_some))
     }
 
     async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError> {

@@ -25,7 +25,8 @@ pub struct ImportedAnswers {
     lifted: BTreeSet<Address>,
     /// What the sender's decisions have done to the noes behind the opt-outs.
     pub taken_back: BTreeMap<Address, TakenBack>,
-    entries: Vec<Suppression>,
+    /// The new opt-outs.
+    pub entries: Vec<Suppression>,
     /// Stored requests with a new reason, so that a daily import adds no rows.
     renewals: Vec<OptOutRequest>,
     lifts: Vec<OptOutRequest>,
@@ -103,7 +104,8 @@ impl OptOuts {
         Ok(result)
     }
 
-    /// Creates, renews and lifts the opt-outs.
+    /// Creates, renews and lifts the opt-outs. Only the writer of contacts may do that, or one import
+    /// could lift an opt-out while another renews it.
     #[boxed]
     pub async fn apply_answers(
         &self,

@@ -88,6 +88,9 @@ impl OptOutList {
             Box::pin(async {
                 let stored = sends_while_undecided(self.store(), account).await?;
                 slot.set.change_choice(|newer| newer.unwrap_or(stored));
+                // Before the requests, so that those include all that the migration has entered.
+                let awaits_marks = self.awaits_marks(account).await?;
+                slot.set.change_wait(|newer| newer.unwrap_or(awaits_marks));
                 self.visit_rest(account, &slot.progress, &|request| slot.set.add(&request))
                     .await
                     .map(|()| slot.progress.clear())
@@ -257,9 +260,10 @@ impl OptOutList {
         slots.get(&account).map(|slot| Arc::clone(&slot.set))
     }
 
-    pub(super) fn all_in_memory(&self) -> Vec<Arc<SuppressionSet>> {
+    pub(super) fn all_in_memory(&self) -> Vec<(AccountId, Arc<SuppressionSet>)> {
         let slots = self.slots.lock();
-        slots.values().map(|slot| Arc::clone(&slot.set)).collect()
+        let set = |(account, slot): (&AccountId, &Arc<Slot>)| (*account, Arc::clone(&slot.set));
+        slots.iter().map(set).collect()
     }
 
     pub(super) fn store(&self) -> &dyn RowStore {
@@ -273,7 +277,7 @@ impl OptOutList {
             // changes would reach only that.
             slots.retain(|_, slot| {
                 let is_used = Arc::strong_count(slot) > 1 || Arc::strong_count(&slot.set) > 1;
-                is_used || slot.set.len() > SMALL_SET || slot.set.undecided() > 0
+                is_used || slot.set.len() > SMALL_SET || slot.set.has_guesses()
             });
         }
         Arc::clone(slots.entry(account).or_default())

@@ -10,10 +10,12 @@ use zajil_actors::channel::Channels;
 use zajil_actors::contacts::Contacts;
 use zajil_actors::directory::records::DEFAULT_RATE_LIMIT;
 use zajil_actors::directory::{Account, Directory, NewInstance, NewKey, Permission};
-use zajil_actors::opt_outs::OptOutList;
+use zajil_actors::feed::Feed;
+use zajil_actors::opt_outs::{OptOutList, OptOuts, Senders};
 use zajil_actors::runtime::context::{NodeContext, NodePorts};
 use zajil_actors::runtime::ids::{IdGenerator, ShardClocks};
 use zajil_actors::runtime::shard_router::ClusterAccess;
+use zajil_model::id::AccountId;
 use zajil_model::instance::pace::PaceSpec;
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::message::wa_id::WaIdKey;
@@ -21,11 +23,21 @@ use zajil_model::people::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::Store;
 use zajil_storage_engines::MemoryStore;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 /// 2026-11-23T09:46:40Z.
 const BEGIN_SECONDS: i64 = 1_795_427_200;
+
+#[derive(Debug)]
+struct NoSenders;
+
+#[boxed]
+impl Senders for NoSenders {
+    async fn confirm(&self, _: AccountId) -> Vec<String> {
+        Vec::new()
+    }
+}
 
 /// A clock that moves only when a test calls `pass`.
 #[derive(Debug)]
@@ -98,9 +110,11 @@ impl Node {
             channels(),
             None,
         );
+        let (list, feed) = (OptOutList::new(store.clone()), Feed::new(context.clone()));
+        let opt_outs = OptOuts::new(context.clone(), list.clone(), Arc::new(NoSenders), feed);
         Self {
-            opt_outs: OptOutList::new(store.clone()),
-            contacts: Contacts::new(context),
+            opt_outs: list,
+            contacts: Contacts::new(context, opt_outs),
             store,
             clock,
             clocks,

@@ -264,8 +264,9 @@ routes! {
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
             import_id: ListName = "For a list that is sent in several requests: a text that is \
-                the same in all of them, and new for each import. A later row with the same text \
-                takes back neither a no nor a status such as Blocked",
+                the same in all of them, and new for each import. They count as one import, unless \
+                more than 7 days pass between two of them. Only an import that began after a no \
+                or a status such as Blocked can end it",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
             date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
             consent: Conditions = (CONSENT),

@@ -29,6 +29,11 @@ impl Block {
             Change::Replace { before, after } => {
                 done.changed = u64::from(self.replace(before.as_deref(), after.map(|new| *new)));
             }
+            Change::EndMarks(person) => {
+                for address in person {
+                    done.changed += u64::from(self.end_marks(address));
+                }
+            }
             Change::FreePhones(phones) => {
                 for phone in phones {
                     if self.owner(phone).is_none() {
@@ -85,6 +90,12 @@ impl Block {
         if change.phone.is_some_and(|new| new.opt_out_key() != person) {
             contact.renumbered_at = Some(self.now);
         }
+        let (old_phone, old_marks) = (contact.phone, change.phone.map(|_| contact.lasting_marks()));
+        for phone in change.phone.into_iter().chain([old_phone]) {
+            self.adopt_marks(&mut contact, phone);
+        }
+        let noted = &mut contact.imported_marks;
+        noted.note_marks(&change.marks(), self.names.last_import);
         change.apply(&mut contact)?;
         let id = contact.id;
         // A contact keeps its number, even if an earlier version has stored both notations.
@@ -97,6 +108,8 @@ impl Block {
         }
         self.note_columns(id, &change.columns);
         contact.forget_ended_marks();
+        self.add_marks(old_phone, &old_marks.unwrap_or_default(), false);
+        self.enter_marks(&contact);
         self.put(id, Some(contact.clone()));
         Ok(contact)
     }
@@ -109,6 +122,10 @@ impl Block {
         let (mut done, mut taken) = (Done::default(), 0);
         while taken < ids.len() && !self.is_full() {
             if let Some(contact) = self.contact(ids[taken]).cloned() {
+                if matches!(action, Action::Delete | Action::EnterMarks) {
+                    let is_news = matches!(action, Action::EnterMarks);
+                    self.add_marks(contact.phone, &contact.lasting_marks(), is_news);
+                }
                 let after = self.after(&action, contact)?;
                 done.changed += u64::from(self.put(ids[taken], after));
             }
@@ -125,6 +142,7 @@ impl Block {
             Action::Delete => return Ok(None),
             Action::DeleteColumn(name) => contact.set_columns(&Columns::from_iter([(name, "")]))?,
             Action::LiftAnswers => contact.lift_answers(&self.names.asked),
+            Action::EnterMarks => {}
         }
         Ok(Some(contact))
     }
@@ -140,6 +158,9 @@ impl Block {
         }
         if let Some(contact) = &after {
             self.note_columns(id, &contact.columns);
+        }
+        if let Some(contact) = after.as_ref().or(before) {
+            self.add_marks(contact.phone, &contact.lasting_marks(), false);
         }
         self.put(id, after);
         true

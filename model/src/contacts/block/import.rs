@@ -1,6 +1,7 @@
 //! Applies the rows of an import to a block.
 
 use super::{Block, Tracked, set};
+use crate::contacts::column::consent::Answers;
 use crate::contacts::import::{ImportOptions, ImportRow, RowOutcome};
 use crate::contacts::{Change, Done};
 use crate::id::ContactId;
@@ -42,17 +43,23 @@ impl Block {
     ) -> (Option<ContactId>, RowOutcome) {
         let mut known = self.contact_of(row.contact.phone).cloned();
         if let Some(erased) = known.take_if(|contact| row.finds_erased(contact)) {
+            self.add_marks(erased.phone, &erased.lasting_marks(), false);
             self.put(erased.id, None);
         }
-        let is_new = known.is_none();
+        let (is_new, phone) = (known.is_none(), row.contact.phone);
+        let latest = self.names.last_import.max(options.import);
         // Also for a known contact, which another request may have created since the left-out row.
-        let person = (options.import, row.contact.phone.duplicate_key());
+        let person = (options.import, phone.duplicate_key());
         if let Some(refusals) = self.left_out.get(&person).and_then(Tracked::current) {
             row.answers.include(refusals);
         }
         if is_new && !row.creates {
+            let mut noted = Answers::default();
+            noted.note_marks(&row.answers, latest);
+            let marks = row.answers.lasting_marks(&mut std::iter::empty(), &noted);
+            self.add_marks(phone, &marks, false);
             // An opt-out remembers the other refusals for the person's later rows.
-            let refusals = row.answers.refusals_by(options.import);
+            let refusals = row.answers.refusals_since(options.import);
             if refusals != refusals.opt_outs() {
                 self.rows += 1;
                 set(&mut self.left_out, person, Some(refusals));
@@ -64,7 +71,12 @@ impl Block {
             let now = row.after_erasure.map_or(self.now, |at| at.max(self.now));
             row.contact.without_columns(id, now)
         });
-        let (id, outcome) = (contact.id, options.merge(row, &mut contact, is_new));
+        self.adopt_marks(&mut contact, phone);
+        let (id, outcome) = (contact.id, options.merge(row, &mut contact, is_new, latest));
+        // Every mark of the row and of the entry is noted, and reading all cells again is slow.
+        if !contact.imported_marks.is_empty() {
+            self.enter_marks(&contact);
+        }
         self.put(id, Some(contact));
         (Some(id), outcome)
     }

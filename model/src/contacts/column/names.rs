@@ -30,6 +30,9 @@ pub struct ColumnNames {
     pub has_answers: bool,
     #[serde(default, skip_serializing_if = "AskedColumns::is_empty")]
     pub asked: AskedColumns,
+    /// The import that has begun last.
+    #[serde(default)]
+    pub last_import: super::consent::ImportNumber,
 }
 
 /// What an account makes of the names in some rows.

@@ -18,6 +18,7 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
         Cause::Retry => plain(WaitReason::Schedule).with(WaitDetail::Retry),
         Cause::Paused | Cause::BatchPaused => plain(WaitReason::Paused),
         Cause::AudienceCheck => plain(WaitReason::Schedule).with(WaitDetail::AudienceCheck),
+        Cause::Migration => plain(WaitReason::Schedule).with(WaitDetail::Migration),
         Cause::Clock => offline(WaitDetail::Clock),
         Cause::SendingHours => plain(WaitReason::SendingHours),
         Cause::DiskFull => paced(WaitDetail::DiskFull),

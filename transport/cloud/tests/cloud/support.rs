@@ -21,7 +21,7 @@ use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::{Chunk, Message, MessageRef, OnAmbiguous, Payload, Purpose, Queue};
-use zajil_model::opt_outs::suppression::Suppressions;
+use zajil_model::opt_outs::suppression::{MarkOverride, Suppressions};
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_tasks::Tasks;
 use zajil_transport::polling::PollingThreads;
@@ -349,7 +349,8 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         messages: vec![message],
     };
     let message = MessageRef::new(Arc::new(chunk), 0).unwrap();
-    let cleared = Suppressions::new().clear(&recipient, Purpose::Service, message);
+    let cleared =
+        Suppressions::new().clear(&recipient, Purpose::Service, MarkOverride::NONE, message);
     Outbound {
         wa_id: wa_id(id),
         attempt: 1,

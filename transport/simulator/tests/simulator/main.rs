@@ -14,7 +14,7 @@ use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::wa_id::WaIdKey;
 use zajil_model::message::{Chunk, Message, MessageRef, OnAmbiguous, Payload, Purpose, Queue};
-use zajil_model::opt_outs::suppression::Suppressions;
+use zajil_model::opt_outs::suppression::{MarkOverride, Suppressions};
 use zajil_model::people::address::Address;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::ledger::{LedgerLine, read_ledger};
@@ -83,7 +83,8 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
     let outbound = |index| {
         let message = MessageRef::new(chunk.clone(), index).unwrap();
         let wa_id = key.wa_id(message.id());
-        let message = Suppressions::new().clear(&recipient, Purpose::Service, message);
+        let message =
+            Suppressions::new().clear(&recipient, Purpose::Service, MarkOverride::NONE, message);
         let message = message.unwrap();
         Outbound {
             wa_id,

@@ -14,7 +14,7 @@ use zajil_model::instance::pairing::Pairing;
 use zajil_model::message::refusal::Refusal;
 use zajil_model::message::wa_id::WaId;
 use zajil_model::message::{Chunk, Message, MessageRef, Purpose, Queue};
-use zajil_model::opt_outs::suppression::Suppressions;
+use zajil_model::opt_outs::suppression::{MarkOverride, Suppressions};
 use zajil_model::people::address::Address;
 use zajil_model::replies::inbound::InboundMessage;
 use zajil_model::time::{Clock, Mono, Timestamp};
@@ -226,7 +226,7 @@ impl Rig {
         };
         let message = MessageRef::new(Arc::new(chunk), 0).unwrap();
         let message = Suppressions::new()
-            .clear(&to, Purpose::Service, message)
+            .clear(&to, Purpose::Service, MarkOverride::NONE, message)
             .unwrap();
         let wa_id = format!("3EB0{id:018X}").parse().unwrap();
         assert!(

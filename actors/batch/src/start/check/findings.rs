@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashSet;
 use zajil_actors_reading::BLOCK_ROWS;
+use zajil_model::batch::audience::SourceKind;
 use zajil_model::batch::turn::{EarlierOutcome, History, RowVerdict, Tally};
 use zajil_model::contacts::Contact;
 use zajil_model::id::{InstanceId, MessageId};
@@ -164,6 +165,8 @@ impl Check {
             return Ok(found);
         };
         let opt_outs = ports.opt_outs.suppressions(account).await?;
+        let text = &self.record.text;
+        let obeys = |obstacle| text.obeys(obstacle, Some(SourceKind::Group));
         for group in self.record.audience.groups_to_read() {
             let mut members = ports.contacts.scan(account, group, None).await?;
             while let contacts @ [_, ..] = &members.next_page(BLOCK_ROWS).await?[..] {
@@ -174,7 +177,9 @@ impl Check {
                     let history = earlier.history(&person);
                     if !person.keys().any(|key| known.contains(&key))
                         && history.outcome != EarlierOutcome::Wanted
-                        && !opt_outs.suppresses(&contact.phone.into(), self.record.text.purpose())
+                        && !opt_outs
+                            .obstacle(&contact.phone.into(), text.purpose())
+                            .is_some_and(obeys)
                         && judge.judge_contact(Some(contact), history) == RowVerdict::Send
                     {
                         known.extend(person.keys());

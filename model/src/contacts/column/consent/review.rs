@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::answer::mark_name;
 use super::origins::Given;
-use super::{Answer, Answers, AskedColumns, NoMeaning, Question, Reply};
+use super::{Answer, Answers, AskedColumns, NoMeaning, Reply};
 
 /// The decisions that hold for one import.
 #[derive(Clone, Debug, Default)]
@@ -173,7 +173,7 @@ impl Answers {
     /// Whether a row with these answers needs a [`NoReview`].
     pub fn has_clear_no(&self) -> bool {
         self.iter()
-            .any(|answer| answer.reply == Reply::No && answer.question != Question::Mark)
+            .any(|answer| answer.reply == Reply::No && !answer.question.is_mark())
     }
 }
 

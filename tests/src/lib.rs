@@ -16,6 +16,7 @@ pub mod cloud_api;
 pub mod cluster;
 pub mod customer;
 pub mod erasure;
+pub mod every_route;
 pub mod fault_injection;
 pub mod http;
 pub mod interface;

@@ -8,6 +8,7 @@ mod channel_templates;
 mod contacts;
 mod deleted_numbers;
 mod edge;
+mod every_route;
 mod graph;
 mod lists;
 mod media;

@@ -20,6 +20,7 @@
 //! | `blocks/written_at` | the Unix time at which that node ran, with the real clock |
 //! | `kept_days/` | an export with the totals of a day whose messages the version has deleted |
 //! | `kept_days/later.txt` | the requests that wait for that deletion |
+//! | `blocked/` | an export with blocked contacts, which `api/tests/api/every_route/upgrade.rs` reads |
 //! | `under_way/` | the folder of a node that was killed while campaigns were copied and checked |
 //!
 //! Sessions, idempotency keys, files and waiting messages end within hours or days. So all

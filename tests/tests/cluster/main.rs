@@ -12,6 +12,7 @@ mod dashboards;
 mod database;
 mod database_login;
 mod database_tls;
+mod every_route;
 mod export_import;
 mod forwarded_statuses;
 mod journey;

@@ -7,6 +7,7 @@ pub(crate) mod conversations;
 pub(crate) mod daily_limit;
 pub(crate) mod discovery;
 pub(crate) mod edited_templates;
+pub(crate) mod every_route;
 pub(crate) mod holds;
 pub(crate) mod isolation;
 pub(crate) mod kills;

@@ -328,3 +328,9 @@ async fn manual_write_released_kept_days() -> Result<()> {
 async fn manual_write_released_work_under_way() -> Result<()> {
     StoredData::fill_work_under_way(VERSION).await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn manual_write_released_blocked_contacts() -> Result<()> {
+    StoredData::fill_blocked("0.8").await
+}

@@ -12,6 +12,9 @@ use crate::program::Program;
 use crate::released::responses::common;
 use crate::released::script::Names;
 
+/// Ten minutes before the time at which the clock of `api/tests` begins.
+const BLOCKED_WRITTEN_AT: i64 = 1_800_000_000 - 600;
+
 impl StoredData {
     /// Prepares to write the data of a version, with a single node.
     ///
@@ -83,6 +86,17 @@ impl StoredData {
         let (responses, names) = data.run_and_end(&["fill.txt"], Names::new(), kill).await?;
         data.write_names(&responses, names)?;
         data.pack().await
+    }
+
+    /// Replaces the export with blocked contacts.
+    ///
+    /// # Errors
+    /// A request or a command fails.
+    pub async fn fill_blocked(version: &str) -> Result<()> {
+        let options = NodeOptions::new();
+        let mut data = Self::at(BLOCKED_WRITTEN_AT, version, &Program::Previous, options)?;
+        data.files.push("blocked");
+        data.fill_and_export().await
     }
 
     /// Replaces the archive that [`Self::unpack`] reads.

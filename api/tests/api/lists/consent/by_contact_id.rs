@@ -69,9 +69,9 @@ async fn category_of_a_template_decides_whether_the_contact_is_judged() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bulk_refuses_each_contact_by_itself_and_judges_no_phone_number() {
+async fn bulk_judges_each_contact_and_only_marks_of_phone_numbers() {
     let server = with_contacts().await;
-    let mut messages = vec![json!({ "recipient": number(4) })];
+    let mut messages = Vec::from([4, 6].map(|person| json!({ "recipient": number(person) })));
     for person in 1..=6 {
         messages.push(json!({ "contact_id": contact_id(&server, person).await }));
     }
@@ -84,6 +84,9 @@ async fn bulk_refuses_each_contact_by_itself_and_judges_no_phone_number() {
     let results = sent.data()["results"].clone();
     let accepted = results.as_array().unwrap().iter();
     let accepted = Vec::from_iter(accepted.map(|result| result["success"] == true));
-    assert_eq!(accepted, [true, true, false, false, false, false, false]);
+    assert_eq!(
+        accepted,
+        [false, true, true, false, false, false, false, false]
+    );
     assert!(sent.text.contains("stop marketing"), "{}", sent.text);
 }

@@ -105,12 +105,15 @@ async fn left_out_row_stops_the_contact_that_a_later_request_creates() {
         &format!("City=Riyadh & Status=Blocked {}", query("sunday")),
     )
     .await;
+    let of_sunday = format!("City=Riyadh & Accepts SMS Marketing=no {}", query("sunday"));
+    say(&server, 4, &of_sunday).await;
 
-    for person in 1..=3 {
+    for person in 1..=4 {
         say(&server, person, &format!("City=Abha {}", query("monday"))).await;
     }
 
-    assert_eq!(club_reached(&server, "marketing").await, [3]);
+    // A mark needs no contact, so it outlasts its import.
+    assert_eq!(club_reached(&server, "marketing").await, [4]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -19,8 +19,10 @@ use crate::support::{TestResponse, TestServer};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Gets {
     Everything,
-    /// No marketing campaign, although the person has no opt-out.
+    /// No marketing as a contact, but still by the phone number.
     ServiceWithoutOptOut,
+    /// No marketing by any route, although the person has no opt-out.
+    ServiceByMark,
     Service,
     /// No campaign at all, but login codes still arrive.
     SingleServiceMessages,
@@ -61,9 +63,11 @@ pub(super) async fn gets(server: &TestServer, person: u8) -> Gets {
             .status
     };
     assert_eq!(single("service").await, 201);
+    let listed = server.get("/suppressions").await.text;
     match (marketing, service, single("marketing").await == 403) {
         (true, true, false) => Everything,
         (false, true, false) => ServiceWithoutOptOut,
+        (false, true, true) if !listed.contains(&number(person)) => ServiceByMark,
         (false, true, true) => Service,
         (false, false, true) => SingleServiceMessages,
         other => panic!("marketing, service and opt-out: {other:?}"),
@@ -153,26 +157,23 @@ async fn only_a_clear_yes_to_the_same_question_lifts_a_no() {
 #[tokio::test(start_paused = true)]
 async fn guess_is_no_opt_out_and_ends_with_another_value() {
     check(&[
-        ("Status=Blocked", ServiceWithoutOptOut),
+        ("Status=Blocked", ServiceByMark),
         ("Status=Blocked; Status=Active", Everything),
         ("Tags=STOP; Tags=vip", Everything),
         (
             "Marketing contact status=Non-marketing contact",
             ServiceWithoutOptOut,
         ),
-        ("Status=Blocked; Status=", ServiceWithoutOptOut),
+        ("Status=Blocked; Status=", ServiceByMark),
         ("Status=Blocked; Status=; Status=Active", Everything),
-        (
-            "Status=Blocked ?? skip_columns=Status",
-            ServiceWithoutOptOut,
-        ),
+        ("Status=Blocked ?? skip_columns=Status", ServiceByMark),
         (
             "Status=Blocked ?? skip_columns=Status; Status=Active ?? skip_columns=Status",
             Everything,
         ),
         (
             "Status=Active; Status=Blocked ?? only=Status%3DActive",
-            ServiceWithoutOptOut,
+            ServiceByMark,
         ),
         ("label=Blocked; label=Regular", Everything),
     ])
@@ -277,7 +278,7 @@ async fn cell_that_is_emptied_by_hand_keeps_its_mark() {
 
     let mark = json!([{ "question": "column:status", "answer": "no" }]);
     assert_eq!(emptied["consent"], mark);
-    assert_eq!(gets(&server, 1).await, ServiceWithoutOptOut);
+    assert_eq!(gets(&server, 1).await, ServiceByMark);
     set(json!("Active")).await;
     assert_eq!(gets(&server, 1).await, Everything);
 }

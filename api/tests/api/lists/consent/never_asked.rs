@@ -312,8 +312,9 @@ async fn only_an_undeclared_opt_in_column_allows_a_decision() {
 async fn deletion_counts_the_stops_that_it_forgets() {
     let server = with_club(0).await;
     let rows = [
-        "Status=Blocked & Opt-in=no",
         "SMS opt-in=no",
+        "Status=Blocked & Opt-in=no",
+        "Tags=No SMS",
         "Opt-in=",
         "Status=unsubscribed",
         SIGN_UP,
@@ -324,14 +325,10 @@ async fn deletion_counts_the_stops_that_it_forgets() {
 
     let counted = server.get("/contacts/scan?count_stops=true").await;
     let one = server.delete(&contact_path(&server, 1).await).await;
-    let body = json!({ "all": true, "expected": 4 });
+    let body = json!({ "all": true, "expected": 5 });
     let rest = server.post("/contacts/delete-matching", body).await;
 
     assert_eq!(counted.data()["stops"], 3);
-    assert!(one.text.contains("created no opt-out: 1."), "{}", one.text);
-    assert!(
-        rest.text.contains("created no opt-out: 2."),
-        "{}",
-        rest.text
-    );
+    assert!(one.text.contains("asked\\\": 1."), "{}", one.text);
+    assert!(rest.text.contains("asked\\\": 2."), "{}", rest.text);
 }

@@ -4,8 +4,9 @@
 //! A channel posts the events of all numbers of an app to one URL. An app is what an operator
 //! registers at the channel to use its API. The signature of a post is verified over the raw bytes
 //! before the body is parsed. An event reaches only instances whose own secret signed the post, so
-//! no account can forge events for the numbers of other accounts. A post is confirmed once all
-//! owners have stored their events. Until then, the channel repeats it.
+//! no account can forge events for the numbers of other accounts. Only opt-outs also reach
+//! bystanders. A post is confirmed once all owners have stored their events.
+//! Until then, the channel repeats it.
 //!
 //! Nearly every post has one status of a message and nothing else. Such a post takes the short path
 //! in [`plain`]. A [large post](large_posts) is stored in [parts].
@@ -38,6 +39,7 @@ use dispatch::{FOR_PARSING, Post, Verified};
 use doubted_secrets::DoubtedSecrets;
 use intake::Intakes;
 use large_posts::{LARGE_POST, LargePosts};
+use opt_outs::bystanders::{ANSWER_LIFETIME, Answers};
 use opt_outs::confirmation::Confirmed;
 use plain::Changes;
 use report::ReportEvents;
@@ -110,6 +112,7 @@ pub struct Callbacks {
     acceptor: Acceptor,
     webhooks: Webhooks,
     access: Arc<access::AccessCache>,
+    answers: Arc<Answers>,
     arrivals: Arc<Cache<InstanceId, Mono>>,
     /// The key `None` is for the store.
     warned: Arc<Cache<Option<AppKey>, Mono>>,
@@ -144,6 +147,12 @@ impl Callbacks {
         Self {
             recent_batches: Arc::new(RecentBatches::new(&node)),
             access: access::new_cache(&node),
+            answers: Arc::new(Answers::new(
+                access::CACHED_IDS,
+                ANSWER_LIFETIME,
+                &node.clock,
+                &node.tasks,
+            )),
             large_posts: Arc::new(LargePosts::new(&node)),
             node,
             directory,
@@ -291,11 +300,8 @@ impl Callbacks {
                 .increment(dispatched.unknown as u64);
         }
         if changes == Changes::Unread {
-            self.add_changes(callback, &post, verified, &mut dispatched)
+            self.add_changes(callback, &post, verified.clone(), &mut dispatched)
                 .await?;
-        }
-        if !dispatched.rivals.is_empty() {
-            Box::pin(self.drop_unconfirmed_rivals(&mut dispatched)).await;
         }
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched))
@@ -314,7 +320,11 @@ impl Callbacks {
         dispatched.events.retain(|_, events| !events.is_empty());
         let events = dispatched.events.into_iter();
         let reports = events.map(|((account, id), events)| self.report(account, id, events));
-        let is_stored = join_all(reports).await.into_iter().all(|stored| stored);
+        let mut is_stored = join_all(reports).await.into_iter().all(|stored| stored);
+        for (route, events) in dispatched.bystanders {
+            let stored = Box::pin(self.store_for_bystander(&app, &verified, &route, events));
+            is_stored &= stored.await.is_ok();
+        }
         // Return an error until all instances have the new secret, so that the channel repeats the
         // post.
         if is_stored && !has_old_secrets && !dispatched.is_incomplete {

@@ -30,6 +30,7 @@ use turns::Turns;
 
 mod findings;
 mod moves;
+mod shared;
 mod turns;
 
 /// How long a request waits for the setup, which then goes on without it.
@@ -132,6 +133,15 @@ impl Setups {
         Ok(checks)
     }
 
+    /// Lets the channel confirm that an instance has access to its number. Call this before the
+    /// instance leaves the number: a confirmed id stays with it for a week, even if somebody else
+    /// enters the id by mistake.
+    #[boxed]
+    pub async fn confirm_number(&self, instance: &Instance) {
+        let confirmed = self.callbacks.has_access(instance, ChangeSubject::Number);
+        timeout(CONFIRMATION_TIMEOUT, confirmed).await.ok();
+    }
+
     /// Checks each number whose callbacks are refused for its secret, so that it gets a warning.
     pub(crate) fn check_doubted_secrets(&self) {
         let setups = self.clone();
@@ -147,7 +157,6 @@ impl Setups {
         });
     }
 
-    /// A confirmed id stays with its instance for a week, even if somebody else enters it by mistake.
     async fn confirm_id_to_leave(
         &self,
         before: &Instance,
@@ -156,8 +165,7 @@ impl Setups {
         let (channels, mut after) = (self.directory.channels(), before.clone());
         change(&mut after);
         if channels.number_of(&after) != channels.number_of(before) {
-            let confirmed = self.callbacks.has_access(before, ChangeSubject::Number);
-            timeout(CONFIRMATION_TIMEOUT, confirmed).await.ok();
+            self.confirm_number(before).await;
         }
     }
 

@@ -113,6 +113,12 @@ pub trait Management: Send + Sync + fmt::Debug {
         Err(ManagementError::Refused { code: 0, message })
     }
 
+    /// Succeeds if `secrets` has the secret with which the channel now signs the callbacks of an app.
+    async fn confirm_secret(&self, _app: &str, _secrets: &Secrets) -> Result<(), ManagementError> {
+        let message = "the channel cannot check a secret".to_owned();
+        Err(ManagementError::Refused { code: 0, message })
+    }
+
     /// Registers the number for the channel, with the PIN of its two-step verification. Channels
     /// limit the attempts, so this makes only one.
     async fn register(

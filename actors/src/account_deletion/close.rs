@@ -88,6 +88,7 @@ impl AccountDeletion {
         } else {
             self.instances.delete_instance(account, id).await?.barrier
         };
+        self.directory.end_routes(account, id).await?;
         if !barrier.is_confirmed() {
             return Err(DutyError(format!(
                 "number {id} of the deleted account {account} has not confirmed that it has stopped"

@@ -15,14 +15,14 @@ use zajil_model::problem;
 use zajil_transport::ChangeSubject;
 
 use super::Callbacks;
-use super::dispatch::{Dispatched, InstanceKey};
 use crate::channel_management::{ChannelError, ChannelManagement};
+use crate::directory::routes::{Route, SignerId};
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// A number and a business account for each of 5,000 instances, twice over.
-const CACHED_IDS: usize = 20_000;
+pub(super) const CACHED_IDS: usize = 20_000;
 
 /// How long a result counts. It limits the requests to the channel while a token is wrong, and
 /// delays relaying by this time after the repair.
@@ -31,12 +31,14 @@ const LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(10));
 /// Whether an instance may read an id of its channel.
 pub(super) type AccessCache = ReadCache<(InstanceId, Box<str>), bool, EngineError>;
 
-#[derive(Debug, Default)]
-pub(super) struct CheckedRivals {
-    /// The instances that get no events of the number.
-    pub(super) losers: Vec<InstanceKey>,
-    /// Whether the check of an instance has failed. It may have access, and must not miss a STOP.
+#[derive(Debug)]
+pub(super) struct CheckedRivals<'a> {
+    /// The routes that have the secret of a post, and a right to its events.
+    pub(super) winners: Vec<&'a Route>,
+    /// Whether a route was left out although a check has failed. It must not miss a STOP.
     pub(super) is_unsure: bool,
+    /// Whether several accounts have the secret. Otherwise a stranger may have signed the post.
+    pub(super) shares_secret: bool,
 }
 
 pub(super) fn new_cache(node: &NodeContext) -> Arc<AccessCache> {
@@ -75,50 +77,72 @@ impl Callbacks {
         self.access.get(&key, read).await
     }
 
-    /// If several accounts have entered one number, only those with access get its events.
-    pub(super) async fn drop_unconfirmed_rivals(&self, dispatched: &mut Dispatched) {
-        for rivals in std::mem::take(&mut dispatched.rivals) {
-            let checked = self.check_rivals(&rivals).await;
-            dispatched.is_incomplete |= checked.is_unsure && !checked.losers.is_empty();
-            for key in &checked.losers {
-                dispatched.events.remove(key);
-                dispatched.statements.remove(key);
+    /// If several accounts have entered one number, only those with access get its events. If none
+    /// has access, none loses, so that the rightful one hears a STOP while its token is expired.
+    pub(super) async fn check_rivals<'a>(
+        &self,
+        routes: &'a [Route],
+        signer: SignerId,
+    ) -> CheckedRivals<'a> {
+        let (mut winners, unsigned): (Vec<_>, Vec<_>) =
+            routes.iter().partition(|route| route.signer == signer);
+        let (mut entitled, mut is_unsure, count) = (Vec::new(), false, winners.len());
+        let first = winners.first().map(|route| route.account);
+        let is_rival = |route: &Route| first.is_some_and(|first| route.account != first);
+        let shares_secret = winners.iter().copied().any(is_rival);
+        if routes.iter().any(is_rival) {
+            for route in &winners {
+                let access = self.is_entitled(route).await;
+                is_unsure |= access.is_err();
+                entitled.extend((access == Ok(true)).then_some(route.account));
             }
+            // Anybody can add a route with a wrong secret, so a failed check of one counts for nothing.
+            for route in unsigned {
+                if entitled.is_empty() && self.is_entitled(route).await == Ok(true) {
+                    entitled.push(route.account);
+                }
+            }
+            if !entitled.is_empty() || (is_unsure && shares_secret) {
+                winners.retain(|route| entitled.contains(&route.account));
+            }
+        }
+        is_unsure &= winners.len() < count;
+        // An instance that has moved away from the number gives way to one that has it now.
+        if winners.iter().any(|route| route.former.is_none()) {
+            winners.retain(|route| route.former.is_none_or(|claim| claim.is_deleted));
+        }
+        CheckedRivals {
+            winners,
+            is_unsure,
+            shares_secret,
         }
     }
 
-    /// If none of the instances has access, none loses, so that the rightful one hears a STOP while
-    /// its token is expired.
-    pub(super) async fn check_rivals(&self, rivals: &[InstanceKey]) -> CheckedRivals {
-        let (mut checked, mut entitled) = (CheckedRivals::default(), Vec::new());
-        for key @ (account, id) in rivals {
-            let instance = self.directory.instance_of(*account, *id).await;
-            let Ok(Some(instance)) = instance else {
-                checked.is_unsure = true;
-                checked.losers.push(*key);
-                continue;
-            };
-            let access = self.has_access(&instance, ChangeSubject::Number).await;
-            checked.is_unsure |= access.is_err();
-            match access {
-                Ok(true) => entitled.push(instance),
-                _ => checked.losers.push(*key),
-            }
+    pub(super) async fn instance_at(&self, route: &Route) -> Result<Arc<Instance>, EngineError> {
+        let found = self.directory.instance_ever(route.account, route.instance);
+        let found = found.await.ok().flatten();
+        found.ok_or_else(|| EngineError::Unavailable(problem::events_not_stored()))
+    }
+
+    /// Whether an instance had access to the number of a route when it left that number. Returns
+    /// `None` if it still has the number. The route may be seconds older than the instance, whose
+    /// access to its next number must not count.
+    pub(super) fn former_right(&self, instance: &Instance, route: &Route) -> Option<bool> {
+        let current = self.directory.channels().route_of(instance);
+        let has_left = instance.is_deleted || current.is_none_or(|to| to.number != route.number);
+        let mut former = instance.former_routes.iter();
+        has_left.then(|| former.any(|old| old.number == route.number && old.claim.is_confirmed))
+    }
+
+    async fn is_entitled(&self, route: &Route) -> Result<bool, EngineError> {
+        if let Some(claim) = route.former {
+            return Ok(claim.is_confirmed);
         }
-        // An instance that has left the number gives way to one that has it now.
-        let channels = self.directory.channels();
-        let numbers = Vec::from_iter(entitled.iter().filter_map(|one| channels.number_of(one)));
-        for instance in &entitled {
-            let own = channels.number_of(instance);
-            let mut left = instance.former_routes.iter().map(|route| &route.number);
-            if left.any(|number| numbers.contains(number) && own.as_ref() != Some(number)) {
-                checked.losers.push((instance.account, instance.id));
-            }
+        let instance = self.instance_at(route).await?;
+        match self.former_right(&instance, route) {
+            Some(is_confirmed) => Ok(is_confirmed),
+            None => self.has_access(&instance, ChangeSubject::Number).await,
         }
-        if checked.losers.len() == rivals.len() {
-            checked.losers.clear();
-        }
-        checked
     }
 
     /// Asks the channel whether the token may read `id`, and stores a confirmation in the instance.
@@ -149,13 +173,8 @@ impl Callbacks {
                 return Ok(false);
             }
         }
-        let channels = self.directory.channels();
         let add = |stored: &mut Instance| {
             stored.confirmed_ids.insert(id.clone());
-            // Forget the ids of earlier settings, so that the set never has more than two.
-            let route = channels.route_of(stored);
-            let is_current = |id: &_| route.iter().any(|to| to.account == *id || to.number == *id);
-            stored.confirmed_ids.retain(is_current);
         };
         let stored = self
             .directory

@@ -12,8 +12,9 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Mono, Timestamp};
-use zajil_transport::{Notice, TransportEvent};
+use zajil_transport::{Notice, Secrets, TransportEvent};
 
+use super::opt_outs::standby::possible_stops;
 use super::{Callbacks, SignedBody};
 use crate::directory::apps::{App, AppKey, FOR_STRANGERS};
 use crate::directory::routes::{Route, SignerId, signer_id};
@@ -74,8 +75,10 @@ pub(super) struct Dispatched {
     /// could not be checked. The other events are stored now, and the channel has to repeat the
     /// post.
     pub(super) is_incomplete: bool,
-    /// Instances of different accounts that have entered the same number, and the same app secret.
-    pub(super) rivals: BTreeSet<Vec<InstanceKey>>,
+    /// Replies for routes that may get [only their opt-outs](super::opt_outs::bystanders).
+    pub(super) bystanders: Vec<(Route, Vec<TransportEvent>)>,
+    /// Notices whose number has several routes, or one that does not get its events.
+    contested: Vec<(Notice, Vec<Route>)>,
 }
 
 impl Callbacks {
@@ -102,6 +105,59 @@ impl Callbacks {
     }
 
     pub(super) async fn dispatch(
+        &self,
+        post: &Post<'_>,
+        verified: Verified,
+        notices: &[Notice],
+    ) -> Result<Dispatched, Problem> {
+        let mut dispatched = self.follow_routes(post, verified.clone(), notices).await?;
+        for (notice, routes) in std::mem::take(&mut dispatched.contested) {
+            Box::pin(self.settle(post, &verified, &notice, &routes, &mut dispatched)).await;
+        }
+        Ok(dispatched)
+    }
+
+    /// Assigns the events of a contested notice.
+    async fn settle(
+        &self,
+        post: &Post<'_>,
+        verified: &Verified,
+        notice: &Notice,
+        routes: &[Route],
+        dispatched: &mut Dispatched,
+    ) {
+        let checked = self.check_rivals(routes, verified.signer).await;
+        dispatched.is_incomplete |= checked.is_unsure;
+        let (mut bystanders, receivers): (Vec<_>, Vec<_>) = checked
+            .winners
+            .into_iter()
+            .partition(|route| route.is_deleted());
+        let unsigned = Vec::from_iter(
+            routes
+                .iter()
+                .filter(|route| route.signer != verified.signer),
+        );
+        if receivers.is_empty() && verified.has_signed(routes) {
+            dispatched.await_secret(&unsigned);
+        }
+        for route in &receivers {
+            dispatched.add(notice, route);
+        }
+        for route in unsigned.iter().filter(|route| route.former.is_none()) {
+            self.doubted_secrets
+                .add(route.account, route.instance, post.arrived);
+        }
+        bystanders.extend(unsigned);
+        for route in bystanders {
+            if receivers.iter().all(|other| other.account != route.account)
+                && let Some(events) = possible_stops(&notice.events)
+            {
+                dispatched.bystanders.push((route.clone(), events));
+            }
+        }
+    }
+
+    async fn follow_routes(
         &self,
         post: &Post<'_>,
         mut verified: Verified,
@@ -163,17 +219,26 @@ impl Callbacks {
 impl Verified {
     /// Returns `None` if no secret of the app has signed the post.
     pub(super) fn of(app: Arc<App>, post: &Post<'_>) -> Option<Self> {
-        let mut verifiers = app.verifiers.iter();
-        let &(signer, _) = verifiers.find(|(_, key)| key.is_signed(post.signature, post.body))?;
+        let mut signers = app.signers.iter();
+        let signer = signers
+            .find(|one| one.verifier.is_signed(post.signature, post.body))?
+            .id;
         Some(Self { app, signer })
     }
 
-    /// Returns the route of a number, if it has exactly one and its secret signed the post.
+    /// Returns the secret that signed the post.
+    pub(super) fn secrets(&self) -> Secrets {
+        let signer = self.app.signers.iter().find(|one| one.id == self.signer);
+        signer.map_or_default(|signer| signer.secrets.clone())
+    }
+
+    /// Returns the route for the statuses of a number, if there is exactly one and its secret signed
+    /// the post.
     pub(super) fn only_route(&self, number: &str) -> Option<&Route> {
-        match self.app.routes_of(number) {
-            [route] if route.signer == self.signer => Some(route),
-            _ => None,
-        }
+        let routes = self.app.routes_of(number).iter();
+        let mut routes = routes.filter(|route| !route.is_deleted());
+        let first = routes.next().filter(|route| self.reaches(route));
+        first.filter(|_| routes.next().is_none())
     }
 
     fn dispatch(&self, notices: &[Notice]) -> Dispatched {
@@ -199,41 +264,50 @@ impl Verified {
 
     /// Assigns events to those of the addressed instances whose secret signed the post.
     fn assign(&self, notice: &Notice, addressed: &[Route], dispatched: &mut Dispatched) {
-        let is_known = self.has_signed(addressed);
-        // The channel has to repeat the events until their instance has the new secret, whichever
-        // account has saved it first. An instance without a secret expects no events.
-        let expecting = addressed
-            .iter()
-            .filter(|route| route.signer != signer_id(""));
-        if !is_known && expecting.clone().next().is_some() {
-            let keys = expecting.map(|route| (route.account, route.instance));
-            dispatched.old_secrets.extend(keys);
-        } else if !is_known {
+        if !self.has_signed(addressed) && !dispatched.await_secret(&Vec::from_iter(addressed)) {
             dispatched.unknown += notice.events.len();
         }
-        let signed = addressed.iter().filter(|route| route.signer == self.signer);
-        if notice.number.is_some() && signed.clone().nth(1).is_some() {
-            let rivals = signed.clone().map(|route| (route.account, route.instance));
-            dispatched.rivals.insert(rivals.collect());
+        let is_plain = addressed.len() <= 1 && addressed.iter().all(|route| self.reaches(route));
+        if notice.number.is_some() && !is_plain {
+            return dispatched
+                .contested
+                .push((notice.clone(), addressed.to_vec()));
         }
-        for route in signed {
-            let (key, events) = (
-                (route.account, route.instance),
-                (notice.events.iter())
-                    .filter(|event| route.carries(event))
-                    .cloned(),
-            );
-            if let Some(at) = notice.stated_at {
-                let statements = dispatched.statements.entry(key).or_default();
-                statements.extend(events.map(|event| (at, event)));
-            } else {
-                dispatched.events.entry(key).or_default().extend(events);
-            }
+        for route in addressed.iter().filter(|route| self.reaches(route)) {
+            dispatched.add(notice, route);
         }
     }
 
     fn has_signed(&self, routes: &[Route]) -> bool {
-        routes.iter().any(|route| route.signer == self.signer)
+        routes.iter().any(|route| self.reaches(route))
+    }
+
+    fn reaches(&self, route: &Route) -> bool {
+        route.signer == self.signer && !route.is_deleted()
+    }
+}
+
+impl Dispatched {
+    fn add(&mut self, notice: &Notice, route: &Route) {
+        let key = (route.account, route.instance);
+        let events = notice.events.iter().filter(|event| route.carries(event));
+        if let Some(at) = notice.stated_at {
+            let statements = self.statements.entry(key).or_default();
+            statements.extend(events.map(|event| (at, event.clone())));
+        } else {
+            self.events.entry(key).or_default().extend(events.cloned());
+        }
+    }
+
+    /// Makes the channel repeat the post until one of these instances has the new secret, whichever
+    /// account has saved it first. Returns `false` if each is deleted or has no secret, and so
+    /// expects no events.
+    fn await_secret(&mut self, routes: &[&Route]) -> bool {
+        let expects = |route: &&&Route| route.signer != signer_id("") && !route.is_deleted();
+        let keys = routes.iter().filter(expects);
+        self.old_secrets
+            .extend(keys.clone().map(|route| (route.account, route.instance)));
+        keys.count() > 0
     }
 }
 
@@ -265,7 +339,7 @@ mod tests {
         let app = App {
             read_at: Mono::from_nanos(0),
             routes,
-            verifiers: Vec::new(),
+            signers: Vec::new(),
         };
         let verified = Verified {
             app: Arc::new(app),

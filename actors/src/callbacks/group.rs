@@ -106,7 +106,7 @@ impl Callbacks {
         self.append_requests(instance, epoch, requests).await
     }
 
-    async fn append_requests(
+    pub(super) async fn append_requests(
         &self,
         instance: &Instance,
         epoch: Epoch,

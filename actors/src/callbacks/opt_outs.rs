@@ -1,6 +1,7 @@
 //! Decides which replies are opt-outs, and makes them hold before the reply is confirmed.
 //! [`crate::opt_outs`] stores them and passes them to all nodes.
 
+pub(crate) mod bystanders;
 pub(crate) mod confirmation;
 pub mod declarations;
 pub(super) mod doubtful;

@@ -293,6 +293,7 @@ impl NewChange {
 /// numbers, but an account must get it once. So only the oldest instance keeps it.
 fn merge(dispatched: &mut Dispatched, changes: Dispatched, relaying: &BTreeSet<AccountId>) {
     let mut seen = BTreeSet::new();
+    dispatched.is_incomplete |= changes.is_incomplete;
     for (key @ (account, _), mut events) in BTreeMap::from_iter(changes.events) {
         events.retain(|event| match event {
             TransportEvent::Change(change) if change.subject == ChangeSubject::Business => {

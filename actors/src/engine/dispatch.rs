@@ -114,6 +114,7 @@ requests! {
     contacts::writer::WriteContacts,
     callbacks::forward::ReportStatuses,
     channel::sent_ids::ReadDeferredRow,
+    callbacks::opt_outs::bystanders::StoreOptOuts,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

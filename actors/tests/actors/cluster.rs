@@ -17,6 +17,7 @@ use zajil_storage::{ListFilter, ListRequest, TotalsFilter};
 
 pub(crate) mod barrier_log;
 pub(crate) mod database_cost;
+mod deleted_numbers;
 pub(crate) mod forwarded_statuses;
 pub(crate) mod hand_over;
 pub(crate) mod interrupted_writes;

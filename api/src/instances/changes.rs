@@ -11,6 +11,7 @@ use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::problem::{self, Problem};
 
 use super::body::{check_instance_change, check_new_instance};
+use super::channel::shared_number;
 use super::lookup::find;
 use super::pacing::check_daily_cap;
 use super::show_instance;
@@ -38,6 +39,7 @@ pub(super) async fn create_instance(call: &Call<CreateInstance>) -> Answer<Insta
 
     call.warn(connect_warning(&instance, created.stored.connected));
     call.warn(created.warnings);
+    call.warn(shared_number(call, &instance).await);
     call.changed(instance.id, Some(instance.name.clone()));
     Ok(show_instance(call, &instance, Barrier::confirmed()).await)
 }
@@ -55,8 +57,14 @@ pub(super) async fn update_instance(call: &Call<UpdateInstance>) -> Answer<Insta
         check_instance_change(body, &instance, current_secrets, &*factory, &mut report);
     call.validate(report)?;
     let apply = Box::new(move |instance: &mut Instance| change.apply(instance));
-    let changed = call.setups().change(instance, apply, secrets).await?;
+    let changed = call
+        .setups()
+        .change(instance.clone(), apply, secrets)
+        .await?;
     call.warn(changed.warnings);
+    if !changed.stored.instance.connects_like(&instance) {
+        call.warn(shared_number(call, &changed.stored.instance).await);
+    }
     Ok(show_instance(call, &changed.stored.instance, changed.stored.barrier).await)
 }
 
@@ -70,6 +78,7 @@ pub(super) async fn delete_instance(
             .iter()
             .map(|batch| problem::batch_loses_instance(batch.id, &batch.name)),
     );
+    call.setups().confirm_number(&instance).await;
     let deleted = call
         .instances()
         .delete_instance(call.account, instance.id)

@@ -6,15 +6,19 @@ use zajil_contract::instances::{
     InstanceDetail, RegisterInstance,
 };
 use zajil_contract::words::CheckState;
-use zajil_model::problem::code;
+use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem, code};
 use zajil_transport::{Check, Field, FoundNumber};
 
 use super::body::check_credentials;
 use super::lookup::find;
 use super::show_instance;
 use super::waits::remedy_for;
-use crate::call::Call;
+use crate::call::{Call, Context};
 use crate::edge::error::{Answer, ApiError};
+
+/// Name of the check that appears if several accounts have connected a number.
+const OTHER_ACCOUNTS: &str = "other_accounts";
 
 pub(super) async fn discover_numbers(
     call: &Call<DiscoverNumbers>,
@@ -38,7 +42,13 @@ pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<Instanc
     let instance = find(call, &call.id).await?;
     let checks = call.setups().check(&instance).await?;
     let holds = Box::pin(super::hold_checks::verify(call, &instance, &checks)).await;
-    let checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
+    let mut checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
+    checks.extend(shared_number(call, &instance).await.map(|finding| Check {
+        name: OTHER_ACCOUNTS.into(),
+        ok: true,
+        finding,
+        remedy: None,
+    }));
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
         state: state_of(&check),
         name: check.name,
@@ -61,6 +71,15 @@ pub(super) async fn register_instance(call: &Call<RegisterInstance>) -> Answer<I
     Ok(show_instance(call, &instance, barrier).await)
 }
 
+/// Warns if other accounts get the replies to a number, too. Only the operator learns their names.
+pub(super) async fn shared_number(call: &Context, instance: &Instance) -> Option<Problem> {
+    match &call.setups().sharing_accounts(instance).await[..] {
+        [] => None,
+        names if call.is_operator() => Some(problem::number_shared_with(names.join(", "))),
+        _ => Some(problem::number_shared()),
+    }
+}
+
 fn show_found(number: FoundNumber, fields: &[Field]) -> DiscoveredNumber {
     let setting = |field: &Field| {
         let value = number.settings.get(field.name)?;
@@ -78,7 +97,11 @@ fn show_found(number: FoundNumber, fields: &[Field]) -> DiscoveredNumber {
 /// the callback URL of the app, or no callback has ever arrived.
 fn state_of(check: &Check) -> CheckState {
     let lacks_evidence = [code::SUBSCRIBED, code::CALLBACK_NEVER].contains(&check.finding.code());
-    match (check.ok, check.remedy.is_some() || lacks_evidence) {
+    let is_shared = *check.name == *OTHER_ACCOUNTS;
+    match (
+        check.ok,
+        check.remedy.is_some() || lacks_evidence || is_shared,
+    ) {
         (false, _) => CheckState::Open,
         (true, true) => CheckState::Doubtful,
         (true, false) => CheckState::Done,

@@ -1,7 +1,8 @@
 //! Ids that an instance had at its channel, and under which its callbacks are still heard.
 //!
 //! A number that moves to another business account gets a new id. The old id keeps receiving until
-//! the new one is registered, and the channel repeats earlier callbacks for days.
+//! the new one is registered, and the channel repeats earlier callbacks for days. People also answer the
+//! last messages of a number that was deleted.
 
 use std::time::Duration;
 
@@ -31,6 +32,9 @@ pub struct FormerClaim {
     pub until: Timestamp,
     /// Whether the channel had confirmed that the token may read the id. Anybody can enter an id.
     pub is_confirmed: bool,
+    /// Whether the instance was deleted. Then its account gets only the opt-outs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_deleted: bool,
 }
 
 /// Oldest first.
@@ -43,6 +47,7 @@ impl FormerClaim {
         Self {
             until: now + HEARD_FOR,
             is_confirmed,
+            is_deleted: false,
         }
     }
 
@@ -77,6 +82,14 @@ impl FormerRoutes {
         self.0
             .retain(|route| route.claim.holds_at(now) && !is_current(route));
         self.0.drain(..self.0.len().saturating_sub(MAX_KEPT));
+    }
+
+    /// Adds the last route of an instance that is deleted, and limits all routes to opt-outs.
+    pub fn on_deleted(&mut self, last: Option<FormerRoute>, now: Timestamp) {
+        self.update(last, |_| false, now);
+        for route in &mut self.0 {
+            route.claim.is_deleted = true;
+        }
     }
 }
 

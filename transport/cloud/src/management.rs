@@ -17,7 +17,7 @@ use zajil_transport::{
 };
 
 use crate::factory::CloudFactory;
-use crate::fields::{APP_ID, Access};
+use crate::fields::{APP_ID, APP_SECRET, Access};
 use crate::graph::{Graph, MAX_ANSWER, request};
 
 mod diagnosis;
@@ -74,6 +74,12 @@ impl Management for CloudFactory {
             _ => format!("{}?fields=display_phone_number", access.number),
         };
         let read = get(&self.shared.graph, &access, &path, MAX_ANSWER);
+        read.await.map(drop)
+    }
+
+    async fn confirm_secret(&self, app: &str, secrets: &Secrets) -> Result<(), ManagementError> {
+        let secret = secrets.get(APP_SECRET).unwrap_or_default();
+        let read = subscription::of_app(&self.shared.graph, app, secret);
         read.await.map(drop)
     }
 

@@ -14,7 +14,7 @@ use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::time::{Clock, Mono};
 use zajil_storage::StoreError;
 use zajil_tasks::{Tasks, boxed};
-use zajil_transport::Verifier;
+use zajil_transport::{Secrets, Verifier};
 
 use super::instances::INSTANCES;
 use super::routes::{Route, SignerId, signer_id};
@@ -56,7 +56,15 @@ pub struct App {
     /// Sorted by number.
     pub routes: Vec<Route>,
     /// One for each signing secret, so that no post has to decrypt one.
-    pub verifiers: Vec<(SignerId, Box<dyn Verifier>)>,
+    pub signers: Vec<Signer>,
+}
+
+#[derive(Debug)]
+pub struct Signer {
+    pub id: SignerId,
+    pub verifier: Box<dyn Verifier>,
+    /// Only the signing secret.
+    pub secrets: Secrets,
 }
 
 impl App {
@@ -186,34 +194,47 @@ impl Directory {
             unknown.insert_read(version, key, read_at + FOR_STRANGERS.usable);
             return Ok(None);
         }
-        let (mut verifiers, mut accounts) = (Vec::new(), Vec::<AccountId>::new());
+        let (mut signers, mut accounts) = (Vec::new(), Vec::<AccountId>::new());
         let mut known = BTreeSet::from([signer_id("")]);
-        for route in &routes {
+        // Deleted instances come last, so that their secrets crowd out no others.
+        let (deleted, others): (Vec<_>, Vec<_>) =
+            routes.iter().partition(|route| route.is_deleted());
+        for route in others.into_iter().chain(deleted) {
             if !known.contains(&route.signer)
                 && accounts
                     .iter()
                     .filter(|other| **other == route.account)
                     .count()
                     < MAX_SIGNERS
-                && let Some(instance) = INSTANCES
-                    .row(route.account, route.instance)
-                    .get(self.store())
-                    .await?
+                && let Some(instance) = self.stored_instance_at(route).await?
                 && let Ok(secrets) = self.secrets_in(&key.id, &instance)
                 && let Some(verifier) = callback.and_then(|callback| callback.verifier(&secrets))
             {
                 // Not that of the route, because the secret may have changed since it was read.
-                let signer = self.signer_in(&key.id, &instance);
-                known.insert(signer);
+                let id = self.signer_in(&key.id, &instance);
+                known.insert(id);
                 accounts.push(route.account);
-                verifiers.push((signer, verifier));
+                let secrets = self.only_signing(&instance, &secrets);
+                signers.push(Signer {
+                    id,
+                    verifier,
+                    secrets,
+                });
             }
         }
         Ok(Some(Arc::new(App {
             read_at,
             routes,
-            verifiers,
+            signers,
         })))
+    }
+
+    async fn stored_instance_at(&self, route: &Route) -> Result<Option<Arc<Instance>>, StoreError> {
+        if route.is_deleted() {
+            return self.deleted_instance(route.account, route.instance).await;
+        }
+        let row = INSTANCES.row(route.account, route.instance);
+        Ok(row.get(self.store()).await?.map(Arc::new))
     }
 
     async fn read_app_instances(self, key: AppKey) -> Result<Arc<[Instance]>, StoreError> {

@@ -1,25 +1,29 @@
-//! What stays of a deleted instance, so that its messages can still be found and counted.
+//! What stays of a deleted instance, so that its messages can still be found and counted, and
+//! the answers to them can still opt out.
 //!
 //! Nothing that sends may find its instance through these functions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
+use zajil_actors_runtime::rows::{
+    Age, Kept, Personal, SCAN_ROWS, Sweep, Sweeper, Swept, TypedTable,
+};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::Instance;
+use zajil_model::instance::{FormerRoutes, Instance};
 use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::instances::INSTANCES;
 use super::{Directory, DirectoryError, stored_instances};
 
-/// Without secrets. Lists and totals still cover the number's messages, events in Meta's format
-/// need its ids, and the next pairing of its phone needs to know that the phone was in use.
+/// The row stays: lists and totals still cover the number's messages, events in Meta's format need
+/// its ids, and the next pairing of its phone needs to know that the phone was in use. Only the
+/// former routes in it expire, which have its last secrets.
 pub const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
     Table::Instances,
     "deleted instance",
-    Kept::Forever("later events still name the deleted instance"),
+    Kept::For(Age::StatedInRow, Sweeper::EachAccount(end_expired_routes)),
     Personal::No,
 )
 .prefixed("deleted\0");
@@ -97,6 +101,22 @@ impl Directory {
         Ok(present.into_iter().chain(deleted).collect())
     }
 
+    /// Deletes the routes of a deleted instance, and the secrets that verified their callbacks.
+    #[boxed]
+    pub async fn end_routes(&self, account: AccountId, id: InstanceId) -> Result<(), StoreError> {
+        let stored = self.deleted_instance(account, id).await?;
+        let Some(before) = stored.filter(|stored| !stored.former_routes.is_empty()) else {
+            return Ok(());
+        };
+        let after = Instance {
+            former_routes: FormerRoutes::default(),
+            ..Instance::clone(&before)
+        };
+        let mut writes = self.replace_routes(&before, &after);
+        writes.push(DELETED.row(account, id).put(&after));
+        self.store().write(writes).await.map(drop)
+    }
+
     /// Leaves out damaged rows. Nobody can remove them, so an error would never end.
     async fn all_deleted(&self, account: AccountId) -> Result<Vec<Instance>, StoreError> {
         let (mut scan, mut deleted) = (DELETED.scan(account), Vec::new());
@@ -113,6 +133,19 @@ impl Directory {
         }
         Ok(deleted)
     }
+}
+
+fn end_expired_routes(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    let directory = sweep.feature::<Directory>();
+    Box::pin(async move {
+        for instance in directory.all_deleted(account).await? {
+            let routes = &instance.former_routes;
+            if !routes.is_empty() && !routes.any_heard_at(sweep.now) {
+                directory.end_routes(account, instance.id).await?;
+            }
+        }
+        Ok(())
+    })
 }
 
 fn marked(mut instance: Instance) -> Instance {

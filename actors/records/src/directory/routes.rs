@@ -1,7 +1,7 @@
 //! Index of instances (WhatsApp numbers) by the ids that a channel uses in its callback events.
 //!
 //! An instance has one route for its present ids, and one for each of its
-//! [former ids](zajil_model::instance::FormerRoute).
+//! [former ids](zajil_model::instance::FormerRoute). A deleted instance has only former ids.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::{FormerClaim, FormerRoute, Instance, TransportKind};
+use zajil_model::instance::{FormerClaim, FormerRoute, Instance, SealedSecrets, TransportKind};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
@@ -66,6 +66,10 @@ impl Route {
     /// account that a number has left must not stop the number.
     pub fn belongs_to(&self, business: &str) -> bool {
         self.former.is_none() && *self.business == *business
+    }
+
+    pub fn is_deleted(&self) -> bool {
+        self.former.is_some_and(|claim| claim.is_deleted)
     }
 
     /// Whether the instance gets an event that names this number.
@@ -162,14 +166,6 @@ impl Directory {
         number.into_iter().chain(routes).collect()
     }
 
-    /// Returns the writes that delete the rows of `put_routes`.
-    pub(super) fn delete_routes(&self, instance: &Instance) -> Vec<RowWrite> {
-        let number = self.number_row(instance).map(|row| row.delete());
-        let routes = self.route_rows(instance).into_iter();
-        let routes = routes.map(|(row, _)| row.delete());
-        number.into_iter().chain(routes).collect()
-    }
-
     /// Notes in `after` which id it has left, and returns the writes that update the rows of
     /// `put_routes`.
     pub(super) fn move_routes(&self, before: &Instance, after: &mut Instance) -> Vec<RowWrite> {
@@ -190,7 +186,30 @@ impl Directory {
         after
             .former_routes
             .update(self.as_former(before), is_current, self.now());
-        let kept = self.route_rows(after);
+        // An id that the instance enters again later needs a new confirmation.
+        let mut ids = Vec::from_iter(self.channels().number_of(after));
+        ids.extend(current.into_iter().flat_map(|to| [to.account, to.number]));
+        after.confirmed_ids.retain(|id| ids.contains(id));
+        writes.extend(self.replace_routes(before, after));
+        writes
+    }
+
+    /// Returns what stays of an instance that is deleted, and the writes that update its routes.
+    pub(super) fn retire_routes(&self, instance: &Instance) -> (Instance, Vec<RowWrite>) {
+        let mut deleted = Instance {
+            secrets: SealedSecrets::default(),
+            is_deleted: true,
+            ..instance.clone()
+        };
+        let last = self.as_former(instance);
+        deleted.former_routes.on_deleted(last, self.now());
+        let mut writes = self.replace_routes(instance, &deleted);
+        writes.extend(self.number_row(instance).map(|row| row.delete()));
+        (deleted, writes)
+    }
+
+    pub(super) fn replace_routes(&self, before: &Instance, after: &Instance) -> Vec<RowWrite> {
+        let (kept, mut writes) = (self.route_rows(after), Vec::new());
         for (row, _) in self.route_rows(before) {
             if kept.iter().all(|(other, _)| other.key != row.key) {
                 writes.push(row.delete());
@@ -207,9 +226,10 @@ impl Directory {
         instance: &Instance,
     ) -> Result<Secrets, SecretsError> {
         let channels = self.channels();
-        let is_current = channels
-            .route_of(instance)
-            .is_some_and(|to| *to.app == *app);
+        let is_current = !instance.is_deleted
+            && channels
+                .route_of(instance)
+                .is_some_and(|to| *to.app == *app);
         let mut former = instance.former_routes.iter();
         match former.rfind(|route| *route.app == *app && !is_current) {
             Some(route) => channels.open(instance.id.get(), &route.secrets),
@@ -227,15 +247,20 @@ impl Directory {
         callback.signing_secret(secrets)
     }
 
-    /// Returns the present route as it is kept after a change: without the access token.
-    fn as_former(&self, instance: &Instance) -> Option<FormerRoute> {
-        let channels = self.channels();
-        let route = channels.route_of(instance)?;
-        let (all, mut kept) = (channels.secrets_of(instance).ok()?, Secrets::default());
-        let signing = self.signing_secret(instance, &all);
+    /// Returns those of some secrets that verify callbacks, so never the access token.
+    pub(super) fn only_signing(&self, instance: &Instance, all: &Secrets) -> Secrets {
+        let (signing, mut kept) = (self.signing_secret(instance, all), Secrets::default());
         for (name, value) in all.iter().filter(|(_, value)| Some(*value) == signing) {
             kept.set(name, value);
         }
+        kept
+    }
+
+    /// Returns the present route as it is kept after a change.
+    fn as_former(&self, instance: &Instance) -> Option<FormerRoute> {
+        let channels = self.channels();
+        let route = channels.route_of(instance)?;
+        let kept = self.only_signing(instance, &channels.secrets_of(instance).ok()?);
         Some(FormerRoute {
             claim: FormerClaim::new(instance.confirmed_ids.contains(&route.number), self.now()),
             secrets: channels.seal(instance.id.get(), &kept).ok()?,
@@ -265,6 +290,7 @@ impl Directory {
             )
         };
         let current = self.channels().route_of(instance);
+        let current = current.filter(|_| !instance.is_deleted);
         let current = current.map(|to| entry(&to.app, &to.number, &to.account, None));
         let former = instance.former_routes.iter();
         let former = former.map(|old| entry(&old.app, &old.number, "", Some(old.claim)));

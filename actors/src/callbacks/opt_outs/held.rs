@@ -18,7 +18,7 @@ use crate::callbacks::Callbacks;
 use crate::callbacks::dispatch::InstanceKey;
 use crate::callbacks::reply::Reply;
 use crate::directory::apps::AppKey;
-use crate::directory::routes::{Route, SignerId};
+use crate::directory::routes::SignerId;
 use crate::opt_outs::OptOuts;
 use crate::runtime::EngineError;
 use crate::runtime::duties::{Duty as _, Job};
@@ -133,8 +133,10 @@ impl Callbacks {
                 signer,
             } => {
                 let app = self.directory.last_known_app(app)?;
-                let signed = signed_by(app.routes_of(number), *signer);
-                (signed.len() == 1).then(|| signed[0].0)
+                let routes = app.routes_of(number);
+                let signed = routes.iter().find(|route| route.signer == *signer)?;
+                let is_alone = routes.iter().all(|route| route.account == signed.account);
+                is_alone.then_some(signed.account)
             }
         }
     }
@@ -157,26 +159,21 @@ impl Callbacks {
     }
 
     async fn store_for_all(&self, to: &Addressee, replies: &[Reply]) -> Result<(), EngineError> {
-        let instances = match to {
-            Addressee::Instance(instance) => vec![*instance],
+        let (routes, signer) = match to {
+            Addressee::Instance(instance) => return self.store_opt_outs(*instance, replies).await,
             Addressee::Number {
                 app,
                 number,
                 signer,
-            } => signed_by(&self.directory.number_routes(app, number).await?, *signer),
+            } => (self.directory.number_routes(app, number).await?, *signer),
         };
-        if let [only] = instances[..] {
-            return self.store_opt_outs(only, replies).await;
+        let checked = self.check_rivals(&routes, signer).await;
+        for route in checked.winners {
+            self.store_opt_outs((route.account, route.instance), replies)
+                .await?;
         }
-        let checked = self.check_rivals(&instances).await;
-        // If no instance is confirmed, all get the STOP, but not merely because the checks have
-        // failed.
-        if !(checked.losers.is_empty() && checked.is_unsure) {
-            for instance in instances.iter().filter(|one| !checked.losers.contains(one)) {
-                self.store_opt_outs(*instance, replies).await?;
-            }
-        }
-        if checked.is_unsure {
+        // A stranger whose own token is throttled must not be able to fill the room.
+        if checked.is_unsure && checked.shares_secret {
             return Err(EngineError::Unavailable(problem::events_not_stored()));
         }
         Ok(())
@@ -196,11 +193,4 @@ impl Callbacks {
             .store_early(account, requests.collect(), &links);
         Ok(stored.await?)
     }
-}
-
-fn signed_by(routes: &[Route], signer: SignerId) -> Vec<InstanceKey> {
-    let signed = routes.iter().filter(|route| route.signer == signer);
-    signed
-        .map(|route| (route.account, route.instance))
-        .collect()
 }

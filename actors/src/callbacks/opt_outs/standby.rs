@@ -124,7 +124,9 @@ impl Callbacks {
 }
 
 /// Returns `None` if no event can be an opt-out.
-fn possible_stops(events: &[TransportEvent]) -> Option<Vec<TransportEvent>> {
+pub(in crate::callbacks) fn possible_stops(
+    events: &[TransportEvent],
+) -> Option<Vec<TransportEvent>> {
     let may_stop = |event: &&TransportEvent| match event {
         // An early request does not name its reply, so a later text could not end it.
         TransportEvent::Inbound(message) => !message.lacks_content(),

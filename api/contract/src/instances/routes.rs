@@ -54,6 +54,8 @@ routes! {
     }
 
     /// Deletes a number and cancels its unsent messages.
+    ///
+    /// For seven more days, a STOP to a Cloud API number still becomes an opt-out of the account.
     DeleteInstance {
         delete_instance: DELETE "/instances/{instance}",
         access: User(Admin),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use zajil_actors_runtime::rows::{Change, UpdateError};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::{FormerRoutes, Instance, SealedSecrets};
+use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_storage::{RowKey, WriteResult};
 use zajil_tasks::boxed;
@@ -158,7 +158,8 @@ impl Directory {
         Ok(instance)
     }
 
-    /// Deletes the rows of an instance. The engine stops its actor.
+    /// Deletes the rows of an instance. The engine stops its actor. Its routes take opt-outs until
+    /// they expire.
     ///
     /// # Errors
     /// `NotFound` if the account has no such instance.
@@ -170,14 +171,12 @@ impl Directory {
     ) -> Result<Arc<Instance>, DirectoryError> {
         let _update_lock = self.lock_instance(id).await;
         let delete = |instance: &mut Instance| {
-            let name = name_row(account, &instance.name);
-            let mut writes = vec![name.delete(), ACCOUNTS.row(id, ()).delete()];
-            writes.extend(self.delete_routes(instance));
-            writes.push(DELETED.row(account, id).put(&Instance {
-                secrets: SealedSecrets::default(),
-                former_routes: FormerRoutes::default(),
-                ..instance.clone()
-            }));
+            let (deleted, mut writes) = self.retire_routes(instance);
+            writes.extend([
+                name_row(account, &instance.name).delete(),
+                ACCOUNTS.row(id, ()).delete(),
+                DELETED.row(account, id).put(&deleted),
+            ]);
             Ok(Change::Delete(writes))
         };
         let row = INSTANCES.row(account, id);

@@ -59,7 +59,7 @@ async fn former_id_follows_a_new_secret_of_its_app() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn former_id_ends_with_its_number() {
+async fn former_id_of_a_deleted_number_takes_no_statuses() {
     let sender = Sender::with_numbers(1).await;
     let (id, directory) = (sender.add_moved().await, sender.engine.directory());
 

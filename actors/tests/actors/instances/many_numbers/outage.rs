@@ -137,6 +137,26 @@ async fn other_replies_leave_room_for_a_stop() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stop_to_a_deleted_number_holds_through_an_outage() {
+    let sender = Sender::before_an_outage().await;
+    let directory = sender.engine.directory();
+    let instance = directory.instance_ids(sender.account).await.unwrap()[0];
+    let deleted = directory.delete_instance(sender.account, instance);
+    deleted.await.unwrap();
+    sleep(10 * SECOND).await;
+    sender.write("right", 0..1, "Hello").await.unwrap();
+    sender.set_down(true);
+    sleep(10 * SECOND).await;
+
+    assert!(sender.write("right", 1..2, "STOP").await.is_err());
+    sleep(SECOND).await;
+    sender.set_down(false);
+    sleep(2 * SECOND).await;
+
+    assert_eq!(sender.stored_as_stopped().await, [1]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn stop_by_outdated_routes_does_not_hold() {
     let sender = Sender::before_an_outage().await;
     let directory = sender.engine.directory();
@@ -145,6 +165,7 @@ async fn stop_by_outdated_routes_does_not_hold() {
         .delete_instance(sender.account, instance)
         .await
         .unwrap();
+    tokio::time::advance(7 * 24 * HOUR).await;
     sleep(HOUR).await;
 
     let posted = sender.write("right", 1..2, "STOP").await;

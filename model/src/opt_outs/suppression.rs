@@ -103,7 +103,8 @@ pub struct Suppressions {
     /// By [`Address::consent_key`], so that an entry applies to all notations of a number.
     consents: PackedMap,
     opted_out: usize,
-    opted_out_phones: usize,
+    /// Numbers of the phone numbers and of the user ids that are [listed](OptOutState::is_listed).
+    pub listed: [usize; 2],
     /// By the time of their erasure, which their user ids share.
     erased_phones: BTreeMap<Timestamp, Phone>,
     has_marks: bool,
@@ -142,12 +143,10 @@ impl Suppressions {
         self.has_marks |= new.is_marked();
         self.opted_out -= usize::from(old.scope().is_some());
         self.opted_out += usize::from(new.scope().is_some());
-        if let Some(phone) = address.phone() {
-            self.opted_out_phones -= usize::from(old.scope().is_some());
-            self.opted_out_phones += usize::from(new.scope().is_some());
-            self.erased_phones
-                .extend(consent.erased_at().map(|at| (at, phone)));
-        }
+        let listed = &mut self.listed[usize::from(address.phone().is_none())];
+        *listed = *listed + usize::from(new.is_listed()) - usize::from(old.is_listed());
+        self.erased_phones
+            .extend(consent.erased_at().zip(address.phone()));
         for (consent, waits) in [(old, false), (new, true)] {
             if consent.undecided_since().is_some() {
                 self.undecided.set(address.clone(), consent.reply(), waits);
@@ -194,13 +193,15 @@ impl Suppressions {
         all.cloned().unwrap_or_default()
     }
 
-    /// Whether a list of people has a user id under a phone number instead: one of the `linked`, or
-    /// the one that was linked to it until an erasure. That number must have as wide an opt-out.
-    pub fn is_listed_by_phone(&self, user: &Address, linked: &[Phone]) -> bool {
+    /// Whether a list of people has a user id under another address instead: one of the `linked`,
+    /// or its phone number before an erasure. That address must have as wide an opt-out.
+    pub fn is_listed_elsewhere(&self, user: &Address, mut linked: Vec<Address>) -> bool {
         let own = self.consent(user);
         let erased = own.erased_at().and_then(|at| self.erased_phones.get(&at));
-        let mut phones = linked.iter().chain(erased);
-        phones.any(|phone| self.consent(&(*phone).into()).scope() >= own.scope())
+        linked.extend(erased.copied().map(Address::Phone));
+        linked
+            .iter()
+            .any(|other| self.consent(other).scope() >= own.scope())
     }
 
     /// Whether a reply is a possible opt-out that waits for a decision.
@@ -259,14 +260,6 @@ impl Suppressions {
         let rest = self.opted_out_below(user, 0, limit - page.len());
         page.extend(rest.into_iter().filter(|user| user.phone().is_none()));
         page
-    }
-
-    /// Numbers of the phone numbers and of the user ids that are opted out.
-    pub const fn phones_and_users(&self) -> (usize, usize) {
-        (
-            self.opted_out_phones,
-            self.opted_out - self.opted_out_phones,
-        )
     }
 
     fn page(&self, end: Vec<u8>, skip: usize, limit: usize) -> Vec<Address> {

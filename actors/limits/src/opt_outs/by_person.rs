@@ -3,7 +3,6 @@
 //! No index says which user ids have a phone number, so their links are read, in bounded steps. The
 //! phone numbers come first, because they need no such search.
 
-use zajil_actors_records::identity::Links;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::AccountId;
 use zajil_model::people::address::Address;
@@ -51,7 +50,7 @@ impl OptOuts {
     #[boxed]
     pub async fn count_people(&self, account: AccountId) -> Result<(usize, bool), StoreError> {
         let set = self.list.suppressions(account).await?;
-        let (mut count, users) = set.0.read().phones_and_users();
+        let [mut count, users] = set.0.read().listed;
         if users > MAX_SEARCHED {
             return Ok((count, true));
         }
@@ -61,21 +60,24 @@ impl OptOuts {
         Ok((count, false))
     }
 
-    /// Leaves out the user ids of people who are listed under their phone number.
+    /// Leaves out the addresses of people who are listed under their phone number, or a new address.
     async fn one_for_each(
         &self,
         account: AccountId,
         mut addresses: Vec<Address>,
     ) -> Result<Vec<Address>, StoreError> {
         let set = self.list.suppressions(account).await?;
+        addresses.retain(|address| set.consent(address).is_listed());
         let users = Vec::from_iter(addresses.extract_if(.., |it| it.phone().is_none()));
         // A link that has carried an opt-out is lasting.
         let links = self.identity.links_where(account, &users, &|_| false);
         let links = links.await?;
-        for (user, Links { lasting, .. }) in users.into_iter().zip(links) {
-            let own = lasting.iter().filter(|link| link.moved_at.is_none());
-            let phones = Vec::from_iter(own.filter_map(|link| link.to.phone()));
-            if !set.0.read().is_listed_by_phone(&user, &phones) {
+        for (user, mut links) in users.into_iter().zip(links) {
+            links
+                .lasting
+                .retain(|link| link.to.phone().is_some() || link.moved_at.is_some());
+            let linked = links.lasting.into_iter().map(|link| link.to).collect();
+            if !set.0.read().is_listed_elsewhere(&user, linked) {
                 addresses.push(user);
             }
         }

@@ -46,7 +46,8 @@ pub struct ContactAnswer {
     /// `assumed:NAME` is a column such as `Want offers?`, unless an import has given `NAME=*`.
     /// `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose
     /// column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds
-    /// until the column gets another text.
+    /// until the column gets another text. `tag:NAME` is the same for a tag such as `No SMS`, which
+    /// stays with the contact.
     pub question: String,
     /// `yes`, `no` or `unclear`, which also stands for "never asked".
     pub answer: String,

@@ -244,3 +244,26 @@ async fn next_owner_who_writes_is_not_taken_for_the_contact() {
 
     assert_eq!(person(&server, SARA).await["contact_id"], Value::Null);
 }
+
+#[tokio::test(start_paused = true)]
+async fn person_who_has_moved_is_listed_under_the_new_number() {
+    let server = TestServer::new().await;
+    write(&server, SARA, "STOP", 9).await;
+    let old = json!({ "phone": 966_501_234_567_u64, "user": "SA.7" });
+    let new = json!({ "phone": 966_501_234_568_u64, "user": "SA.8" });
+    hear(
+        &server,
+        json!({ "sender": old, "kind": "system", "moved_to": new }),
+    )
+    .await;
+    assert_eq!(people(&server).await, [OMAR]);
+
+    let next_owner = json!({ "phone": 966_501_234_567_u64, "user": "SA.9" });
+    hear(
+        &server,
+        json!({ "sender": next_owner, "kind": "text", "text": "STOP" }),
+    )
+    .await;
+
+    assert_eq!(people(&server).await, [OMAR, SARA]);
+}

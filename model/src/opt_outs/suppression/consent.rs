@@ -93,6 +93,13 @@ impl OptOutState {
         self.person.scope().max(self.account.scope())
     }
 
+    /// Whether a list of people has the address. Somebody who has left it has taken their opt-out
+    /// to their new address, so only a later request counts.
+    pub fn is_listed(self) -> bool {
+        let latest = self.person.merged(self.account);
+        self.scope().is_some() && self.left_at() < Some(latest.all.max(latest.marketing).at())
+    }
+
     pub fn is_marked(self) -> bool {
         self.mark.digest().is_some()
     }

@@ -101,7 +101,8 @@ impl SurveyedColumn {
     pub(super) fn is_ignored(&self, wanted: Wanted) -> bool {
         let kind = self.consent;
         let effect = |value: &str| wanted.effect(kind.read(value)?);
-        let is_assumed = |value| wanted.obeys_guesses() && kind.assumed_answer(value).is_some();
+        let is_assumed =
+            |value| wanted.obeys_guesses() && kind.assumed_answer(&self.name, value).is_some();
         let mut values = self.values.first().iter().filter(|value| !value.is_empty());
         let has_unread = values.any(|value| effect(value).is_none() && !is_assumed(value));
         // A tag that leaves its row out does not turn the other tags into answers.

@@ -83,7 +83,8 @@ impl Tally {
                 // An import stores a status or a tag as it is, so there is nothing to decide.
                 let is_answered = is_obeyed && column.consent.is_certain();
                 let mut values = column.values.first().iter();
-                let is_assumed = values.any(|value| column.consent.assumed_answer(value).is_some());
+                let is_assumed = values
+                    .any(|value| column.consent.assumed_answer(&column.name, value).is_some());
                 is_answered || is_assumed || column.is_declared || column.is_ignored(self.wanted)
             } else {
                 let is_guessed = is_obeyed && !column.consent.is_certain();

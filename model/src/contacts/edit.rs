@@ -1,7 +1,7 @@
 //! Changes the fields and columns of one contact, and keeps its stop marks in step with them.
 
 use super::{Contact, ContactChange, LABEL, NAME, check_texts};
-use crate::contacts::column::consent::{Answers, AskedColumns};
+use crate::contacts::column::consent::{Answers, AskedColumns, Reply};
 use crate::contacts::column::{Columns, are_same};
 use crate::problem::{self, Problem};
 
@@ -30,6 +30,18 @@ impl ContactChange {
         match self.columns.iter().find(is_new_answer) {
             Some((name, _)) => Err(problem::contact_column_is_consent(name).in_field("columns")),
             None => Ok(()),
+        }
+    }
+
+    /// Leaves out the cells that stay as they are. A form sends them all, and saving it must not end a
+    /// mark or a no that the contact keeps for such a cell.
+    pub(super) fn drop_unchanged(&mut self, contact: &Contact) {
+        if contact.answers.has(Reply::No) {
+            self.label.take_if(|label| *label == contact.label);
+            let cells = self.columns.iter();
+            self.columns = cells
+                .filter(|(name, text)| contact.cell(name) != *text)
+                .collect();
         }
     }
 
@@ -68,7 +80,6 @@ impl Contact {
             return Err(problem::column_does_not_fit(column, Columns::MAX_BYTES).at("columns"));
         }
         self.follow_columns(&before, change);
-        self.answers.end_assumed_noes(change);
         Ok(())
     }
 

@@ -318,10 +318,10 @@ async fn scope_of_an_opt_out_comes_from_its_column_unless_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn guess_alone_decides_no_opt_out_against_an_answer() {
+async fn guess_does_not_change_who_is_opted_out() {
     let server = TestServer::new().await;
     for (list, expected) in [
-        ("phone,Newsletter\n+966501110001,Yes\n", [0, 0, 1]),
+        ("phone,Has WhatsApp\n+966501110002,Yes\n", [1, 0, 0]),
         ("phone,Newsletter,Opt-in\n+966501110001,No,yes\n", [0, 1, 0]),
     ] {
         let imported = send(&server, "/suppressions/import", "text/csv", list).await;

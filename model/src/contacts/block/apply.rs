@@ -80,6 +80,7 @@ impl Block {
     ) -> Result<Contact, Problem> {
         change.check_declared(&contact, &self.names.asked)?;
         change.take_fields();
+        change.drop_unchanged(&contact);
         let admission = self.names.admit(&[&change.columns]);
         if let Some(column) = admission.apply(&mut change.columns).into_iter().next() {
             let (names, length) = (Columns::MAX_NAMES, Columns::MAX_NAME);
@@ -97,6 +98,9 @@ impl Block {
         let noted = &mut contact.imported_marks;
         noted.note_marks(&change.marks(), self.names.last_import);
         change.apply(&mut contact)?;
+        contact
+            .answers
+            .assume_from(&change.columns, self.names.last_import);
         let id = contact.id;
         // A contact keeps its number, even if an earlier version has stored both notations.
         if self
@@ -108,7 +112,7 @@ impl Block {
         }
         self.note_columns(id, &change.columns);
         contact.forget_ended_marks();
-        self.add_marks(old_phone, &old_marks.unwrap_or_default(), false);
+        self.add_marks(old_phone, &old_marks.unwrap_or_default());
         self.enter_marks(&contact);
         self.put(id, Some(contact.clone()));
         Ok(contact)
@@ -122,9 +126,10 @@ impl Block {
         let (mut done, mut taken) = (Done::default(), 0);
         while taken < ids.len() && !self.is_full() {
             if let Some(contact) = self.contact(ids[taken]).cloned() {
-                if matches!(action, Action::Delete | Action::EnterMarks) {
-                    let is_news = matches!(action, Action::EnterMarks);
-                    self.add_marks(contact.phone, &contact.lasting_marks(), is_news);
+                match action {
+                    Action::Delete => self.add_marks(contact.phone, &contact.lasting_marks()),
+                    Action::EnterMarks => self.enter_earlier_marks(&contact),
+                    _ => {}
                 }
                 let after = self.after(&action, contact)?;
                 done.changed += u64::from(self.put(ids[taken], after));
@@ -160,7 +165,12 @@ impl Block {
             self.note_columns(id, &contact.columns);
         }
         if let Some(contact) = after.as_ref().or(before) {
-            self.add_marks(contact.phone, &contact.lasting_marks(), false);
+            let ended = before.filter(|before| before.phone == contact.phone);
+            self.remove_marks(
+                contact.phone,
+                &ended.map(Contact::lasting_marks).unwrap_or_default(),
+            );
+            self.add_marks(contact.phone, &contact.lasting_marks());
         }
         self.put(id, after);
         true

@@ -3,9 +3,9 @@
 //! This file reads one cell, and [`judge`] decides about a whole row.
 
 use super::consent_words::{
-    ACTIVE, AROUND_STOP_MARKS, BLOCKED, CONTACTING, DECLINED, EMAIL, FIELDS, MARKETING, MEDIA,
-    NEVER_ASKED, NO, OPT_IN, OPT_OUT, QUALIFIERS, RECORDS, SMS, STATUS, STOP_MARKS, STOPPING,
-    SUBSCRIBED, TIMES, WHATSAPP, YES,
+    ACTIVE, AROUND_STOP_MARKS, BLOCKED, CONTACTING, COUNTABLE, DECLINED, EMAIL, FIELDS, MARKETING,
+    MEDIA, NEVER_ASKED, NO, OPT_IN, OPT_OUT, QUALIFIERS, RECORDS, SMS, STATUS, STOP_MARKS,
+    STOPPING, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
 use super::{ContactColumn, Words, is_question, items, key, letters};
@@ -184,8 +184,15 @@ impl ConsentColumn {
 
     /// Returns the yes or no of a cell under a name such as `Want offers?`. A cell that
     /// [`Self::read`] understands has none, so such a no is never a stop mark.
-    pub fn assumed_answer(self, cell: &str) -> Option<bool> {
-        (self.is_assumed && self.read(cell).is_none()).then(|| first_answer(cell))?
+    pub fn assumed_answer(self, column: &str, cell: &str) -> Option<bool> {
+        if !self.is_assumed || self.read(cell).is_some() {
+            None
+        } else if is_question(column) {
+            first_answer(cell)
+        } else {
+            let is_count = cell.contains(char::is_numeric) && COUNTABLE.has(&key(column));
+            yes_or_no(cell, &key(cell)).filter(|_| !is_count)
+        }
     }
 
     /// Whether the name alone shows that the column is about consent.

@@ -93,6 +93,11 @@ pub(super) static STOPPING: LazyLock<Words> = LazyLock::new(|| {
     )
 });
 
+/// Names under which `0` is more likely a count than a no.
+pub(super) static COUNTABLE: LazyLock<Words> = LazyLock::new(|| {
+    Words::new("message, messages, WhatsApp messages, campaign, campaigns, broadcasts, الرسائل")
+});
+
 /// As in `Messages sent`, which records something and asks nothing.
 pub(super) static RECORDS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(

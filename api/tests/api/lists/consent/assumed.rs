@@ -18,7 +18,13 @@ fn form(cells: &[&str]) -> String {
     format!("phone,Want offers?\n{}", String::from_iter(rows))
 }
 
-/// Such a contact has the cell but no stored answer, like one that version 0.8 has imported.
+/// Gives a contact the cell but no stored answer, as the imports of version 0.8 did.
+async fn store_only_the_cell(server: &TestServer, person: u8) {
+    say(server, person, "Want offers?=No ?? only=Want+offers%3DNo").await;
+    let contact = server.get(&contact_path(server, person).await).await.data();
+    assert!(contact["consent"][0].is_null(), "{contact}");
+}
+
 async fn set_by_hand(server: &TestServer, person: u8, text: &str) {
     let change = json!({ "columns": { "Want offers?": text } });
     let path = contact_path(server, person).await;
@@ -75,6 +81,8 @@ async fn other_columns_and_cells_stop_nobody() {
         ("Do not send me offers", "No"),
         ("هل تريد إيقاف العروض؟", "لا"),
         ("Messages sent", "0"),
+        ("Campaigns", "0"),
+        ("Message", "No rush"),
         ("Last message", "No thanks"),
     ] {
         let shown = preview_cell(&server, "marketing", column, cell).await;
@@ -164,7 +172,7 @@ async fn stored_no_is_obeyed_until_a_campaign_or_an_import_decides() {
     let server = with_club(3).await;
     let scheduled = to_club(&server, json!({ "start_at": SOON })).await;
     let imported = import(&server, "", &form(&["No"])).await;
-    set_by_hand(&server, 2, "No").await;
+    store_only_the_cell(&server, 2).await;
     let offer = json!({ "content": "Hi", "purpose": "marketing" });
     let by_id = || reached_by_id(&server, "/messages/send", offer.clone(), 3);
 
@@ -200,7 +208,7 @@ async fn preview_of_an_import_offers_the_column_and_follows_the_choice() {
 #[tokio::test(start_paused = true)]
 async fn no_outlives_its_cell_and_ends_with_a_yes_by_hand() {
     let server = with_club(1).await;
-    set_by_hand(&server, 1, "No").await;
+    store_only_the_cell(&server, 1).await;
 
     say(&server, 1, "Want offers?=").await;
 
@@ -210,6 +218,19 @@ async fn no_outlives_its_cell_and_ends_with_a_yes_by_hand() {
     assert_eq!(gets(&server, 1).await, ServiceWithoutOptOut);
     set_by_hand(&server, 1, "Yes").await;
     assert_eq!(gets(&server, 1).await, Everything);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_by_hand_holds_against_an_import_that_began_earlier() {
+    let server = with_club(2).await;
+    say(&server, 2, "Want offers?=Yes ?? import_id=a").await;
+    set_by_hand(&server, 1, "No").await;
+
+    say(&server, 1, "Want offers?=Yes ?? import_id=a").await;
+
+    assert_eq!(club_reached(&server, "marketing").await, [2]);
+    say(&server, 1, "Want offers?=Yes ?? import_id=b").await;
+    assert_eq!(club_reached(&server, "marketing").await, [1, 2]);
 }
 
 #[tokio::test(start_paused = true)]

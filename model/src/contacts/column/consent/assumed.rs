@@ -1,10 +1,12 @@
 //! Columns such as `Want offers?`, whose no is assumed to refuse marketing.
 //!
 //! Such a no counts like a no to SMS. A contact has it both in its cell and among its answers: the
-//! cell covers contacts that no import has judged, and the answer outlives the cell.
+//! cell covers contacts that were stored without the answer, and the answer outlives the cell.
 
 use super::statement::Statement;
-use super::{Answer, Answers, Cell, Consent, ConsentColumn, Question, Reply, Row, Wanted};
+use super::{
+    Answer, Answers, Cell, Consent, ConsentColumn, ImportNumber, Question, Reply, Row, Wanted,
+};
 use super::{says_no, says_yes};
 use crate::contacts::column::Columns;
 
@@ -18,7 +20,6 @@ impl<'r> Statement<'r> {
     ) -> Option<Self> {
         let (consent, reply) = match wanted {
             _ if !is_yes => (Consent::Stopped, Reply::No),
-            Wanted::OptedOut => (Consent::Probable, Reply::Yes),
             // The yes in an export may be older than a stored no.
             Wanted::Contacts if !row.is_export => (Consent::Given, Reply::Yes),
             _ => return None,
@@ -44,16 +45,21 @@ impl Answer {
     /// Returns the no that a contact's cell is assumed to be.
     pub(super) fn assumed_no(column: &str, text: &str) -> Option<Self> {
         let kind = says_no(text).then(|| ConsentColumn::in_list(column, false, false))??;
-        kind.assumed_answer(text)?;
+        kind.assumed_answer(column, text)?;
         Some(Self::in_column(Question::Assumed, column, Reply::No))
     }
 }
 
 impl Answers {
-    /// Ends the assumed noes of the columns that a change by hand sets to yes.
-    pub fn end_assumed_noes(&mut self, change: &Columns) {
+    /// Follows a change by hand. `latest` is the last import that has begun, and cannot lift a no.
+    pub fn assume_from(&mut self, change: &Columns, latest: ImportNumber) {
         for (column, text) in change.iter() {
-            if says_yes(text) {
+            if let Some(no) = Answer::assumed_no(column, text) {
+                self.add(Answer {
+                    import: latest,
+                    ..no
+                });
+            } else if says_yes(text) {
                 let no = Answer::in_column(Question::Assumed, column, Reply::No);
                 self.0.retain(|answer| !answer.has_subject_of(&no));
             }

@@ -75,9 +75,10 @@ fn of_cell<'r>(
     wanted: Wanted,
 ) -> Option<Statement<'r>> {
     if cell.declared_yes.is_empty()
-        && let Some(is_yes) = column.assumed_answer(cell.text)
+        && let Some(is_yes) = column.assumed_answer(cell.column, cell.text)
+        && let said @ Some(_) = Statement::assumed(is_yes, cell, row, wanted)
     {
-        return Statement::assumed(is_yes, cell, row, wanted);
+        return said;
     }
     let (consent, is_declared) = read(column, cell, row, wanted)?;
     // The link in a column `Unsubscribe` is meant for the message.

@@ -17,7 +17,7 @@ pub const RECORD: TypedTable<(), (), MigrationRecord> = TypedTable::new(
 .prefixed("migration");
 
 /// The step that copies the totals of deleted messages from their batches.
-pub(crate) const EARLIER_TOTALS: u32 = 12;
+pub(crate) const EARLIER_TOTALS: u32 = 19;
 
 /// Whether a step that runs while the node serves is finished.
 pub(crate) async fn has_finished(store: &dyn RowStore, step: u32) -> Result<bool, StoreError> {

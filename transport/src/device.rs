@@ -103,7 +103,13 @@ pub trait Device: Send + Sync + fmt::Debug {
     async fn store_history(&self, messages: Vec<InboundMessage>) -> Result<(), DeviceError>;
 
     /// Whether a person has opted out of such messages, under any of their addresses.
-    async fn has_opted_out(&self, person: &Sender, purpose: Purpose) -> Result<bool, DeviceError>;
+    /// A mark such as `Blocked` counts too, if `obeys_marks`.
+    async fn has_opted_out(
+        &self,
+        person: &Sender,
+        purpose: Purpose,
+        obeys_marks: bool,
+    ) -> Result<bool, DeviceError>;
 
     /// Reads a file of the account, for an upload.
     async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError>;

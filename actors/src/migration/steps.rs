@@ -65,9 +65,16 @@ pub(super) const BEFORE_SERVING: &[Step<()>] = &[
     }),
 ];
 
+/// Marketing waits for the first step, so no other may delay it.
 pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
-    Step::new(10, "counting contacts", count_contacts).unless(ALL_RECOUNTED),
-    Step::new(11, "listing old rows for the retention", |task, _| {
+    Step::new(
+        15,
+        "finding contacts with a status such as Blocked",
+        enter_marks,
+    ),
+    Step::new(16, "counting contacts", count_contacts).unless(ALL_RECOUNTED),
+    Step::new(17, "finding people who have moved", convert_moves),
+    Step::new(18, "listing old rows for the retention", |task, _| {
         task.data.store.find_earlier_partitions()
     }),
     Step::new(
@@ -75,12 +82,6 @@ pub(super) const WHILE_SERVING: &[Step<Engine>] = &[
         "keeping the totals of deleted messages",
         keep_totals,
     ),
-    Step::new(
-        15,
-        "finding contacts with a status such as Blocked",
-        enter_marks,
-    ),
-    Step::new(16, "finding people who have moved", convert_moves),
 ];
 
 /// `C` is what the step gets besides the store.

@@ -12,6 +12,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::transfer::ExportedRow;
 use zajil_storage::{Contents, LoggedEvent, Store, StoreError, StoredChunk, Table};
 
+use crate::opt_outs::marks;
 use crate::rows::{Carry, Declaration, carry_of, decode, encode};
 use crate::webhooks::unposted::UnpostedEvents;
 
@@ -120,6 +121,7 @@ impl<'a> OldStore<'a> {
     ) -> Result<(), E> {
         let ticks = self.ceilings.iter().map(|(_, ceiling)| *ceiling);
         let version = ticks.max().unwrap_or_default();
+        let keeps_contacts = self.contacts == Contacts::OfBackup;
         // In this order the large tables come first. So accounts, numbers and batches appear when
         // their records are there, and shortly before the end restarts their actors.
         for table in Table::ALL.into_iter().rev() {
@@ -127,12 +129,13 @@ impl<'a> OldStore<'a> {
             if table == Table::Batches && !self.damage.is_empty() {
                 continue;
             }
-            if table == Table::Contacts && self.contacts == Contacts::OfBackup {
+            if table == Table::Contacts && keeps_contacts {
                 continue;
             }
             let earlier_damage = self.damage.len();
             let rows = readable(self.contents.table_rows(table), &mut self.damage)
                 .filter(|row| !matches!(carry_of(tables, &row.key), Carry::No(_)))
+                .filter(|row| !(keeps_contacts && marks::is_row_of_mark(row)))
                 .map(ExportedRow::new);
             send_in_parts(rows, |rows| Part::Rows(version, rows), &mut send).await?;
             if table == Table::Contacts && self.damage.len() == earlier_damage {

@@ -127,7 +127,7 @@ impl Attempt {
         let connection = &self.connection;
         let sending = connection.sending.lock().await;
         // An upload or other messages may have taken long.
-        Box::pin(chat::check_opt_outs(connection, chat, stored.purpose())).await?;
+        Box::pin(chat::check_opt_outs(connection, chat, stored)).await?;
         self.check_hold(&stored.message().recipient).await?;
         if !connection.store.device.has_lease() {
             return Err(Outcome::temporary(problem::no_lease()));

@@ -249,7 +249,7 @@ impl InstanceState {
                 delayed
             }
             (Cause::Clock, _) => Delayed::InQueue(now + places::RETRY_DELAY),
-            (Cause::Callbacks, _) => {
+            (Cause::Callbacks | Cause::Migration, _) => {
                 Delayed::new(ready.queue, self.faults.next_check(&ready, now), now)
             }
             (Cause::SendingHours, _) if self.pass_row(&ready, now) => {

@@ -10,7 +10,6 @@ use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::instance::Instance;
 use zajil_model::instance::pairing::PairingFailure;
 use zajil_model::message::{MediaFile, Purpose};
-use zajil_model::opt_outs::suppression::Obstacle;
 use zajil_model::people::phone::Phone;
 use zajil_model::replies::inbound::{InboundMessage, Sender};
 use zajil_model::time::Timestamp;
@@ -217,21 +216,22 @@ impl Device for OpenDevice {
         self.store_events(missed.await.map_err(failed)?).await
     }
 
-    async fn has_opted_out(&self, person: &Sender, purpose: Purpose) -> Result<bool, DeviceError> {
+    async fn has_opted_out(
+        &self,
+        person: &Sender,
+        purpose: Purpose,
+        obeys_marks: bool,
+    ) -> Result<bool, DeviceError> {
         let all = self
             .devices
             .opt_outs
             .suppressions(self.instance.account)
             .await
             .map_err(failed)?;
-        let obstacles = person.addresses().map(|own| all.obstacle(&own, purpose));
-        // A mark that all addresses have was known when the message was cleared, so its batch
-        // overrides it.
-        let obstacles = Vec::from_iter(obstacles);
-        let are_marks = obstacles
-            .iter()
-            .all(|own| own.is_some_and(Obstacle::is_mark));
-        Ok(!are_marks && obstacles.iter().any(Option::is_some))
+        let mut obstacles = person
+            .addresses()
+            .filter_map(|own| all.obstacle(&own, purpose));
+        Ok(obstacles.any(|obstacle| obeys_marks || !obstacle.is_mark()))
     }
 
     async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError> {

@@ -125,7 +125,11 @@ impl OptOuts {
         account: AccountId,
         link: &AddressLink,
     ) -> Result<Vec<OptOutRequest>, StoreError> {
-        let (_, of_source) = self.list.read(account, &link.from).await?;
+        let (source, mut of_source) = self.list.read(account, &link.from).await?;
+        // The end of a mark would also end one that the other address has of its own.
+        let is_in_force =
+            |mark: &OptOutRequest| source.is_marked() && OptOutState::of(mark).mark == source.mark;
+        of_source.retain(|request| request.wish != Wish::Mark || is_in_force(request));
         let (_, of_target) = self.list.read(account, &link.to).await?;
         let carried = of_source.iter().filter_map(|request| link.carry(request));
         Ok(carried

@@ -104,7 +104,7 @@ impl OptOuts {
         Ok(result)
     }
 
-    /// Creates, renews and lifts the opt-outs. Only the writer of contacts may do that, or one import
+    /// Creates, renews and lifts the opt-outs. Only the writer of contacts may call this, or one import
     /// could lift an opt-out while another renews it.
     #[boxed]
     pub async fn apply_answers(

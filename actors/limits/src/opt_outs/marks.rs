@@ -6,10 +6,11 @@ use zajil_model::contacts::column::consent::Answers;
 use zajil_model::id::AccountId;
 use zajil_model::opt_outs::suppression::{OptOutState, Wish};
 use zajil_model::people::address::Address;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::{Row, StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::announcer::Announcement;
+use super::requests::REQUESTS;
 use super::{OptOutList, OptOuts};
 
 /// The accounts whose marketing waits for the migration. The value is the id of the last contact
@@ -21,6 +22,14 @@ pub const AWAITED_MARKS: TypedTable<AccountId, (), u64> = TypedTable::plain(
     Personal::No,
 )
 .prefixed("awaited_marks");
+
+pub fn is_row_of_mark(row: &Row) -> bool {
+    let request = REQUESTS
+        .declaration
+        .has_key(&row.key)
+        .then(|| REQUESTS.decode(&row.value));
+    matches!(request, Some(Ok(request)) if request.wish == Wish::Mark)
+}
 
 impl OptOutList {
     /// Returns the marks that are in force for an address.

@@ -3,7 +3,7 @@
 use zajil_actors::directory::{DirectoryError, PageRequest};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::message::Purpose;
-use zajil_model::opt_outs::suppression::OptOutScope;
+use zajil_model::opt_outs::suppression::{MarkOverride, OptOutScope};
 use zajil_model::time::Clock;
 use zajil_transport::Secrets;
 
@@ -171,8 +171,13 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
         .unwrap();
 
     let is_cleared = |n| {
-        set.clear(&phone(n).into(), Purpose::Service, "hello")
-            .is_ok()
+        set.clear(
+            &phone(n).into(),
+            Purpose::Service,
+            MarkOverride::NONE,
+            "hello",
+        )
+        .is_ok()
     };
     assert_eq!([1, 2].map(is_cleared), [false, true]);
     let restarted = node.restarted().opt_outs;

@@ -43,8 +43,15 @@ impl Block {
     ) -> (Option<ContactId>, RowOutcome) {
         let mut known = self.contact_of(row.contact.phone).cloned();
         if let Some(erased) = known.take_if(|contact| row.finds_erased(contact)) {
-            self.add_marks(erased.phone, &erased.lasting_marks(), false);
+            self.add_marks(erased.phone, &erased.lasting_marks());
             self.put(erased.id, None);
+        }
+        // The row may be that of the next owner, whose data must not end up in this contact.
+        let has_moved = known
+            .iter()
+            .any(|old| row.left_at >= Some(old.has_phone_since()));
+        if has_moved {
+            row = row.only_refusals();
         }
         let (is_new, phone) = (known.is_none(), row.contact.phone);
         let latest = self.names.last_import.max(options.import);
@@ -57,7 +64,7 @@ impl Block {
             let mut noted = Answers::default();
             noted.note_marks(&row.answers, latest);
             let marks = row.answers.lasting_marks(&mut std::iter::empty(), &noted);
-            self.add_marks(phone, &marks, false);
+            self.add_marks(phone, &marks);
             // An opt-out remembers the other refusals for the person's later rows.
             let refusals = row.answers.refusals_since(options.import);
             if refusals != refusals.opt_outs() {
@@ -78,6 +85,12 @@ impl Block {
             self.enter_marks(&contact);
         }
         self.put(id, Some(contact));
-        (Some(id), outcome)
+        (
+            Some(id),
+            RowOutcome {
+                has_moved,
+                ..outcome
+            },
+        )
     }
 }

@@ -9,6 +9,7 @@ use crate::contacts::column::consent::Answers;
 use crate::opt_outs::suppression::{OptOutRequest, OptOutState};
 use crate::people::address::Address;
 use crate::people::phone::Phone;
+use crate::time::Timestamp;
 
 /// The requests that a block needs. The first two kinds are stored before its contacts, and the last
 /// one after them. So whatever interrupts the block, no marked contact lacks its entry.
@@ -25,8 +26,9 @@ pub(super) struct PersonMarks {
     person: Address,
     stored: Answers,
     current: Answers,
-    /// An interrupted change may have stored the entry, and not told all nodes. Its repetition does.
-    is_news: bool,
+    /// Set if a contact has gained a mark. That is entered even if it is stored, because an
+    /// interrupted change may not have told all nodes.
+    new_since: Option<Timestamp>,
 }
 
 impl Block {
@@ -46,8 +48,8 @@ impl Block {
             let (person, mut both) = (&own.person, own.stored.clone());
             both.include(&own.current);
             let mut mark = state_of(person).mark;
-            if own.is_news || both.exceed(&own.stored) {
-                mark = mark.next(&both, self.now);
+            if own.new_since.is_some() || both.exceed(&own.stored) {
+                mark = mark.next(&both, own.new_since.unwrap_or(self.now));
                 plan.added.push(mark.request(person, &both));
             } else if both != own.stored {
                 plan.renewed.push(mark.request(person, &both));
@@ -76,17 +78,34 @@ impl Block {
             let before = self.contact(contact.id);
             let before = before.filter(|before| before.phone == contact.phone);
             let is_news = marks.exceed(&before.map(Contact::lasting_marks).unwrap_or_default());
+            let now = self.now;
             let own = self.marks_of(contact.phone.into(), Answers::default());
-            (own.current, own.is_news) = (marks, own.is_news || is_news);
+            (own.current, own.new_since) = (marks, is_news.then_some(now).or(own.new_since));
         }
     }
 
     /// Enters marks, and ends none.
-    pub(super) fn add_marks(&mut self, phone: Phone, marks: &Answers, is_news: bool) {
+    pub(super) fn add_marks(&mut self, phone: Phone, marks: &Answers) {
         if !marks.is_empty() {
             let own = self.marks_of(phone.into(), Answers::default());
             own.current.include(marks);
-            own.is_news |= is_news;
+        }
+    }
+
+    pub(super) fn remove_marks(&mut self, phone: Phone, marks: &Answers) {
+        for column in marks.mark_columns() {
+            let own = self.marks_of(phone.into(), Answers::default());
+            own.current.forget_mark(column);
+        }
+    }
+
+    /// Dates the marks back, so that they follow a person who has moved since.
+    pub(super) fn enter_earlier_marks(&mut self, contact: &Contact) {
+        let marks = contact.lasting_marks();
+        if !marks.is_empty() {
+            let own = self.marks_of(contact.phone.into(), Answers::default());
+            own.current.include(&marks);
+            own.new_since = Some(contact.has_phone_since());
         }
     }
 
@@ -98,7 +117,7 @@ impl Block {
             self.put(contact.id, Some(contact))
         });
         let own = self.marks_of(person, Answers::default());
-        own.is_news = false;
+        own.new_since = None;
         !std::mem::take(&mut own.current).is_empty() || has_changed
     }
 
@@ -113,7 +132,7 @@ impl Block {
             person,
             current: stored.clone(),
             stored,
-            is_news: false,
+            new_since: None,
         })
     }
 }

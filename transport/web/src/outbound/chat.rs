@@ -7,7 +7,7 @@ use std::slice;
 
 use whatsapp_rust::wacore::types::message::AddressingMode;
 use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SignalError};
-use zajil_model::message::Purpose;
+use zajil_model::message::MessageRef;
 use zajil_model::message::refusal::Reason;
 use zajil_model::people::address::Address;
 use zajil_model::problem;
@@ -52,14 +52,22 @@ pub(super) async fn prepare(
 pub(super) async fn check_opt_outs(
     connection: &Connection,
     chat: &Chat,
-    purpose: Purpose,
+    message: &MessageRef,
 ) -> Result<(), Outcome> {
     let store = &connection.store;
     let person = store
         .complete(Person::of(&[Some(&chat.jid)]))
         .await?
         .sender();
-    if store.device.has_opted_out(&person, purpose).await == Ok(false) {
+    // The row of a contact may override a mark, and the engine has already judged that.
+    let obeys_marks = message
+        .message()
+        .copied_from
+        .is_none_or(|kind| !kind.is_contact());
+    let has_opted_out = store
+        .device
+        .has_opted_out(&person, message.purpose(), obeys_marks);
+    if has_opted_out.await == Ok(false) {
         return Ok(());
     }
     // The queue of links repeats this after a failure.

@@ -34,7 +34,7 @@ impl Store {
         let purpose = purpose.unwrap_or(Purpose::Marketing);
         let person = Person::of(&[chat.parse::<Jid>().ok().as_ref()]);
         let person = self.complete(person).await?.sender();
-        match self.device.has_opted_out(&person, purpose).await {
+        match self.device.has_opted_out(&person, purpose, true).await {
             Ok(false) => self.sent_message(chat, id).await,
             Ok(true) => Ok(None),
             Err(error) => Err(self.fail(error)),

@@ -122,7 +122,7 @@ impl Device for Memory {
         self.store_events(events.collect()).await
     }
 
-    async fn has_opted_out(&self, _: &Sender, _: Purpose) -> Result<bool, DeviceError> {
+    async fn has_opted_out(&self, _: &Sender, _: Purpose, _: bool) -> Result<bool, DeviceError> {
         Ok(false)
     }
 

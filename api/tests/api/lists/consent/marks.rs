@@ -152,6 +152,17 @@ async fn change_stops_a_queued_offer_and_outranks_a_running_import() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn saving_an_unchanged_cell_ends_no_mark() {
+    let server = with_club(0).await;
+    say(&server, 1, "label=Blocked ?? import_id=a").await;
+    say(&server, 1, "label=VIP ?? import_id=a").await;
+
+    change(&server, 1, json!({ "name": "Sara", "label": "VIP" })).await;
+
+    assert!(is_marked(&server, 1).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn corrected_phone_number_leaves_both_numbers_marked() {
     let server = with_club(0).await;
     say(&server, 1, "Status=Blocked").await;

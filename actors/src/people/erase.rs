@@ -94,18 +94,21 @@ impl People {
         source: &str,
         until: Option<Timestamp>,
     ) -> Result<Erased, Problem> {
-        let identity = &self.opt_outs.identity;
-        let mut present = identity.addresses_of(account, address).await?;
+        let tenures = match until {
+            None => self.opt_outs.tenures(account, address).await?,
+            Some(_) => Vec::new(),
+        };
+        // An old user id must not pass the erasure on to a phone number that has a new owner.
+        let first = tenures.first().map_or(address, |tenure| &tenure.address);
+        let mut present = self.opt_outs.identity.addresses_of(account, first).await?;
         let (mut former, mut parts) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
-        if until.is_none() {
-            for tenure in self.opt_outs.tenures(account, address).await? {
-                let addresses = match tenure.until {
-                    Some(at) if !present.contains(&tenure.address) => former.entry(at).or_default(),
-                    _ => &mut present,
-                };
-                if !addresses.contains(&tenure.address) {
-                    addresses.push(tenure.address);
-                }
+        for tenure in tenures {
+            let addresses = match tenure.until {
+                Some(at) if !present.contains(&tenure.address) => former.entry(at).or_default(),
+                _ => &mut present,
+            };
+            if !addresses.contains(&tenure.address) {
+                addresses.push(tenure.address);
             }
         }
         // The oldest first: a repetition finds each through the next.

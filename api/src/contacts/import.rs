@@ -182,6 +182,7 @@ fn finish(
     let mut counts = ImportedContacts {
         joined: counted.joined,
         not_joined: counted.not_joined,
+        moved: counted.moved,
         other_group: counted.other_group,
         renamed: counted.renamed,
         not_renamed: counted.not_renamed,

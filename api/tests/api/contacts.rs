@@ -67,7 +67,8 @@ async fn import_does_what_its_preview_says() {
     assert_eq!(preview, done.data());
     assert_eq!([&done.data()["added"], &done.data()["existing"]], [1, 3]);
     let counts = json!({
-        "joined": 3, "not_joined": 0, "other_group": 1, "renamed": 0, "not_renamed": 1,
+        "joined": 3, "not_joined": 0, "moved": 0,
+        "other_group": 1, "renamed": 0, "not_renamed": 1,
         "declined": 0, "agreed_again": 0, "columns": [], "updated": 0, "over_limit": 0,
         "dropped_columns": [], "faulty_columns": [], "changed_columns": [], "answer_columns": [],
         "declined_other_channel": 0, "unclear": 0, "still_declined": 0, "kept_marks": 0,

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Contact, LABEL, NAME, NewContact};
+use super::{Columns, Contact, LABEL, NAME, NewContact};
 use crate::contacts::column::CellChange;
 use crate::contacts::column::consent::{Answer, Answers, ImportNumber, Reply, TakeBack};
 use crate::time::Timestamp;
@@ -39,6 +39,8 @@ pub struct ImportRow {
     /// Whether that erasure has still to delete the person's contact. Once it has, every contact
     /// with this number is newer, even if a clock or an earlier version has dated it before.
     pub is_being_erased: bool,
+    /// When somebody has left the phone number.
+    pub left_at: Option<Timestamp>,
 }
 
 /// What one row did.
@@ -47,6 +49,8 @@ pub struct RowOutcome {
     /// False for a left-out row whose person has no contact.
     pub has_contact: bool,
     pub is_new: bool,
+    /// Whether the person of the contact has left its phone number.
+    pub has_moved: bool,
     /// The clear noes that kept the contact from marketing before the row.
     pub earlier_noes: Answers,
     /// Whether the contact had agreed, and "never asked" to another question now stops its marketing.
@@ -81,11 +85,28 @@ impl From<NewContact> for ImportRow {
             creates: true,
             after_erasure: None,
             is_being_erased: false,
+            left_at: None,
         }
     }
 }
 
 impl ImportRow {
+    /// Returns a row that brings only the noes and marks of this one.
+    pub(super) fn only_refusals(&self) -> Self {
+        let NewContact {
+            phone,
+            label,
+            columns,
+            ..
+        } = &self.contact;
+        let label = label.iter().map(|text| (LABEL, text.as_str()));
+        let answers = self.answers.with_marks_of(&mut label.chain(columns.iter()));
+        Self {
+            answers: answers.refusals(),
+            ..NewContact::with_columns(*phone, Columns::default()).into()
+        }
+    }
+
     /// Whether an unfinished erasure has still to delete a contact. The row must not change such a
     /// contact, or it would be deleted with it.
     pub(super) fn finds_erased(&self, contact: &Contact) -> bool {

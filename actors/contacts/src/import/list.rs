@@ -125,6 +125,7 @@ impl ListImport<'_> {
                 take_back,
                 creates,
                 after_erasure: suppressions.after_erasure(&row.person),
+                left_at: suppressions.consent(&row.person).left_at(),
                 is_being_erased: self.being_erased.contains(&row.person.consent_key()),
             });
         }

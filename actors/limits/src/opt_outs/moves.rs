@@ -56,7 +56,8 @@ impl OptOuts {
         Ok(requests)
     }
 
-    /// Returns the present and the former addresses of whoever has `address` now, beginning with it.
+    /// Returns the present and the former addresses of whoever has `address` now, beginning with a
+    /// present one. A user id has only one owner, so an old one leads to where that person is today.
     #[boxed]
     pub async fn tenures(
         &self,
@@ -64,19 +65,21 @@ impl OptOuts {
         address: &Address,
     ) -> Result<Vec<Tenure>, StoreError> {
         let (mut tenures, mut visits) = (Vec::<Tenure>::new(), vec![(address.clone(), None)]);
+        if address.phone().is_none()
+            && let Some((new, at)) = self.identity.moved_to(account, address).await?
+        {
+            visits = vec![(new, None), (address.clone(), Some(at))];
+        }
         for visit in 0..=MAX_FORMER_ADDRESSES {
-            let Some((first, mut moved_at)) = visits.get(visit).cloned() else {
+            let Some((first, moved_at)) = visits.get(visit).cloned() else {
                 break;
             };
             let linked = self.identity.addresses_of(account, &first).await?;
             let (links, start) = (self.identity.links(account, &linked).await?, tenures.len());
             for (address, links) in linked.iter().zip(links) {
-                let departure = links.lasting.iter().filter_map(|link| link.moved_at).min();
                 let mut history = Vec::new();
                 if address.phone().is_some() {
                     history = self.list.history(account, address).await?;
-                } else if *address == first {
-                    moved_at = moved_at.or(departure);
                 }
                 let mut tenure = Tenure::of(address.clone(), &history, moved_at);
                 if let Some(of_first) = tenures.get(start) {

@@ -17,6 +17,8 @@ pub struct ImportedContacts {
     pub joined: u64,
     /// Rows whose contact cannot be in a further group.
     pub not_joined: u64,
+    /// Rows whose contact belongs to a person who has left that phone number. Only their noes count.
+    pub moved: u64,
     /// Rows that name another group than the parameter `group_id`, and follow their own.
     pub other_group: u64,
     /// Rows that changed the name of an existing contact.
@@ -130,6 +132,7 @@ impl ImportedContacts {
     pub fn include(&mut self, other: Self) {
         self.joined += other.joined;
         self.not_joined += other.not_joined;
+        self.moved += other.moved;
         self.other_group += other.other_group;
         self.renamed += other.renamed;
         self.not_renamed += other.not_renamed;
@@ -198,6 +201,7 @@ impl ImportedContacts {
         let warning = |rows: u64, problem: fn(u64) -> Problem| (rows > 0).then(|| problem(rows));
         let warnings = [
             warning(self.not_joined, problem::rows_not_grouped),
+            warning(self.moved, problem::contacts_moved),
             warning(self.other_group, problem::rows_with_own_group),
             warning(self.not_renamed, problem::names_kept),
             warning(self.declined, problem::contacts_declined),

@@ -52,7 +52,8 @@ routes! {
     /// Cancels their waiting messages, and removes their messages, files, contact and rows from all
     /// responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.
     ///
-    /// It includes what happened at a former phone number before the person left it.
+    /// It includes what happened at a former phone number before the person left it. Erasing
+    /// the next owner of a phone number also deletes what its former owners have left under it.
     ErasePerson {
         erase_person: DELETE "/people/{address}",
         access: KeyOrUser(Grant::CONTACTS.for_all_instances(), Admin),

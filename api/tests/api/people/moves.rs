@@ -12,6 +12,7 @@ use crate::batches::audience_checks::{
 use crate::batches::audiences::{
     batch, cancel_and_retry, create, filled, join_group, rows_of, take,
 };
+use crate::contacts::import;
 use crate::support::{TestResponse, TestServer};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -260,6 +261,25 @@ async fn contact_that_gets_the_number_later_is_the_next_owner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn import_brings_only_noes_to_the_old_contact() {
+    let server = with_club(1).await;
+    announce_move(&server, named(1, 1), named(7, 7), 0).await;
+    let (phone, path) = (number(1), contact_path(&server, 1).await);
+    let list = format!("phone,name,City,Status\n{phone},Omar,next-cell,Blocked\n");
+
+    let imported = import(&server, "", &list).await;
+
+    assert_eq!(imported.cause("contacts_moved")["values"]["rows"], "1");
+    assert!(!server.get(&path).await.text.contains("next-cell"));
+    let offer = json!({ "recipient": phone, "purpose": "marketing" });
+    assert_eq!(send(&server, offer, "Sale").await.status, 403);
+    server.delete(&path).await;
+    sleep(SECOND).await;
+    assert_eq!(import(&server, "", &list).await.data()["added"], 1);
+    assert!(reaches_contact(&server, 1).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_the_person_who_comes_back_frees_their_contact() {
     // Each move has the old and the new phone number and user id. The oldest comes first.
     let cases: [(&[[u8; 4]], bool); 7] = [
@@ -311,8 +331,7 @@ async fn export_gives_each_owner_their_own_data() {
         if has_ids {
             assert_eq!(found(&export(&server, "SA.7").await.text), OF_SARA);
             assert_eq!(found(&export(&server, "SA.3").await.text), OF_OMAR);
-            let before_move = OF_SARA.replace(" to-new from-new", "");
-            assert_eq!(found(&export(&server, "SA.1").await.text), before_move);
+            assert_eq!(found(&export(&server, "SA.1").await.text), OF_SARA);
         }
     }
 }
@@ -334,11 +353,11 @@ async fn export_is_whole_after_a_return_or_a_new_user_id() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn erasure_of_the_new_number_spares_the_next_owner() {
-    for has_ids in [true, false] {
+async fn erasure_of_the_person_spares_the_next_owner() {
+    for (has_ids, sara) in [(true, &*number(7)), (false, &*number(7)), (true, "SA.1")] {
         let server = with_two_owners(has_ids).await;
 
-        let erased = server.delete(&format!("/people/{}", number(7))).await;
+        let erased = server.delete(&format!("/people/{sara}")).await;
 
         let counts = ["outbound", "inbound", "contacts"].map(|name| erased.data()[name].take());
         assert_eq!(counts, [3, 3, 1], "{}", erased.text);

@@ -15,7 +15,7 @@ use zajil_model::instance::Instance;
 use zajil_model::instance::channel_warning::WarningKind;
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
-use zajil_transport::{ChangeSubject, Check, Secrets};
+use zajil_transport::{Check, Secrets};
 
 use crate::callbacks::Callbacks;
 use crate::channel_management::{ChannelError, ChannelManagement};
@@ -133,13 +133,14 @@ impl Setups {
         Ok(checks)
     }
 
-    /// Lets the channel confirm that an instance has access to its number. Call this before the
+    /// Asks the channel whether an instance still has access to its number. Call this before the
     /// instance leaves the number: a confirmed id stays with it for a week, even if somebody else
     /// enters the id by mistake.
     #[boxed]
     pub async fn confirm_number(&self, instance: &Instance) {
-        let confirmed = self.callbacks.has_access(instance, ChangeSubject::Number);
-        timeout(CONFIRMATION_TIMEOUT, confirmed).await.ok();
+        timeout(CONFIRMATION_TIMEOUT, self.callbacks.renew_access(instance))
+            .await
+            .ok();
     }
 
     /// Checks each number whose callbacks are refused for its secret, so that it gets a warning.

@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::InstanceId;
-use zajil_model::instance::Instance;
+use zajil_model::instance::{FormerClaim, Instance};
 use zajil_model::problem;
-use zajil_transport::ChangeSubject;
+use zajil_transport::{ChangeSubject, Secrets};
 
 use super::Callbacks;
+use super::opt_outs::bystanders::Question;
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::directory::routes::{Route, SignerId};
 use crate::runtime::EngineError;
@@ -35,6 +36,8 @@ pub(super) type AccessCache = ReadCache<(InstanceId, Box<str>), bool, EngineErro
 pub(super) struct CheckedRivals<'a> {
     /// The routes that have the secret of a post, and a right to its events.
     pub(super) winners: Vec<&'a Route>,
+    /// The routes that may get [only its opt-outs](super::opt_outs::bystanders).
+    pub(super) bystanders: Vec<&'a Route>,
     /// Whether a route was left out although a check has failed. It must not miss a STOP.
     pub(super) is_unsure: bool,
     /// Whether several accounts have the secret. Otherwise a stranger may have signed the post.
@@ -77,42 +80,74 @@ impl Callbacks {
         self.access.get(&key, read).await
     }
 
-    /// If several accounts have entered one number, only those with access get its events. If none
-    /// has access, none loses, so that the rightful one hears a STOP while its token is expired.
+    /// Asks the channel again, and drops the stored confirmation of the number if it refuses.
+    pub(crate) async fn renew_access(&self, instance: &Instance) {
+        if let Some(route) = self.directory.channels().route_of(instance) {
+            let asked =
+                self.clone()
+                    .ask_channel(instance.clone(), ChangeSubject::Number, route.number);
+            asked.await.ok();
+        }
+    }
+
+    /// If several accounts have entered one number, only those whose token works get its events. If
+    /// none works, those that once had access do, and otherwise all. So the rightful one hears a
+    /// STOP while its token is expired.
     pub(super) async fn check_rivals<'a>(
         &self,
         routes: &'a [Route],
         signer: SignerId,
     ) -> CheckedRivals<'a> {
+        let rivals = routes.iter().filter(|route| !route.is_deleted());
         let (mut winners, unsigned): (Vec<_>, Vec<_>) =
-            routes.iter().partition(|route| route.signer == signer);
-        let (mut entitled, mut is_unsure, count) = (Vec::new(), false, winners.len());
-        let first = winners.first().map(|route| route.account);
+            rivals.clone().partition(|route| route.signer == signer);
+        let (first, count) = (winners.first().map(|route| route.account), winners.len());
         let is_rival = |route: &Route| first.is_some_and(|first| route.account != first);
-        let shares_secret = winners.iter().copied().any(is_rival);
-        if routes.iter().any(is_rival) {
+        let (shares_secret, mut is_unsure) = (winners.iter().copied().any(is_rival), false);
+        let (mut confirmed, mut working) = (Vec::new(), Vec::new());
+        if rivals.clone().any(is_rival) {
             for route in &winners {
-                let access = self.is_entitled(route).await;
+                let mut access = self.is_confirmed(route).await;
+                confirmed.extend((access == Ok(true)).then_some(route.account));
+                if access == Ok(true) && shares_secret && route.former.is_none() {
+                    access = self
+                        .ask(Question::Access, route, signer, Secrets::default())
+                        .await;
+                    working.extend((access == Ok(true)).then_some(route.account));
+                }
                 is_unsure |= access.is_err();
-                entitled.extend((access == Ok(true)).then_some(route.account));
             }
-            // Anybody can add a route with a wrong secret, so a failed check of one counts for nothing.
+            // Anybody can add a route with a wrong secret, so its failed check counts for nothing.
             for route in unsigned {
-                if entitled.is_empty() && self.is_entitled(route).await == Ok(true) {
-                    entitled.push(route.account);
+                if confirmed.is_empty() && self.is_confirmed(route).await == Ok(true) {
+                    confirmed.push(route.account);
                 }
             }
-            if !entitled.is_empty() || (is_unsure && shares_secret) {
-                winners.retain(|route| entitled.contains(&route.account));
-            }
+        }
+        let entitled = if working.is_empty() {
+            confirmed
+        } else {
+            working
+        };
+        if !entitled.is_empty() || (is_unsure && shares_secret) {
+            winners.retain(|route| entitled.contains(&route.account));
         }
         is_unsure &= winners.len() < count;
-        // An instance that has moved away from the number gives way to one that has it now.
+        // An instance that has left the number gives way to one that has it now.
         if winners.iter().any(|route| route.former.is_none()) {
-            winners.retain(|route| route.former.is_none_or(|claim| claim.is_deleted));
+            winners.retain(|route| route.former.is_none());
         }
+        let is_bystander = |route: &&Route| {
+            let is_signed = route.signer == signer;
+            let has_right =
+                |claim: FormerClaim| claim.is_confirmed || (claim.is_deleted && is_signed);
+            route.former.map_or(!is_signed, has_right)
+                && winners.iter().all(|winner| winner.account != route.account)
+        };
+        let bystanders = routes.iter().filter(is_bystander).collect();
         CheckedRivals {
             winners,
+            bystanders,
             is_unsure,
             shares_secret,
         }
@@ -134,10 +169,7 @@ impl Callbacks {
         has_left.then(|| former.any(|old| old.number == route.number && old.claim.is_confirmed))
     }
 
-    async fn is_entitled(&self, route: &Route) -> Result<bool, EngineError> {
-        if let Some(claim) = route.former {
-            return Ok(claim.is_confirmed);
-        }
+    async fn is_confirmed(&self, route: &Route) -> Result<bool, EngineError> {
         let instance = self.instance_at(route).await?;
         match self.former_right(&instance, route) {
             Some(is_confirmed) => Ok(is_confirmed),
@@ -145,7 +177,7 @@ impl Callbacks {
         }
     }
 
-    /// Asks the channel whether the token may read `id`, and stores a confirmation in the instance.
+    /// Asks the channel whether the token may read `id`, and stores its answer in the instance.
     async fn ask_channel(
         self,
         named: Instance,
@@ -158,28 +190,34 @@ impl Callbacks {
         let Some(mut instance) = current.map_err(not_stored)?.map(Arc::unwrap_or_clone) else {
             return Ok(false);
         };
-        if instance.confirmed_ids.contains(&id) {
+        let was_confirmed = instance.confirmed_ids.contains(&id);
+        if was_confirmed && !named.confirmed_ids.contains(&id) {
             return Ok(true);
         }
         instance.settings = named.settings;
         let management = ChannelManagement::new(self.node.clone(), self.directory.clone());
-        match management.confirm_access(&instance, subject).await {
-            Ok(()) => {}
+        let is_confirmed = match management.confirm_access(&instance, subject).await {
+            Ok(()) => true,
             Err(ChannelError::Channel(error)) if self.templates.passes(&instance, &error) => {
                 return Err(EngineError::Unavailable(error.into()));
             }
             Err(error) => {
                 tracing::warn!(instance = %instance.id, %id, %error, "changes are not relayed, because the token may not read this id: run `zajil number check`");
-                return Ok(false);
+                false
             }
-        }
-        let add = |stored: &mut Instance| {
-            stored.confirmed_ids.insert(id.clone());
         };
-        let stored = self
-            .directory
-            .update_instance(instance.account, instance.id, add);
-        stored.await.map_err(not_stored)?;
-        Ok(true)
+        let note = |stored: &mut Instance| {
+            stored.confirmed_ids.remove(&id);
+            stored
+                .confirmed_ids
+                .extend(is_confirmed.then(|| id.clone()));
+        };
+        if is_confirmed != was_confirmed {
+            let stored = self
+                .directory
+                .update_instance(instance.account, instance.id, note);
+            stored.await.map_err(not_stored)?;
+        }
+        Ok(is_confirmed)
     }
 }

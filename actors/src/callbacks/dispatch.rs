@@ -128,32 +128,24 @@ impl Callbacks {
     ) {
         let checked = self.check_rivals(routes, verified.signer).await;
         dispatched.is_incomplete |= checked.is_unsure;
-        let (mut bystanders, receivers): (Vec<_>, Vec<_>) = checked
-            .winners
-            .into_iter()
-            .partition(|route| route.is_deleted());
-        let unsigned = Vec::from_iter(
-            routes
-                .iter()
-                .filter(|route| route.signer != verified.signer),
-        );
-        if receivers.is_empty() && verified.has_signed(routes) {
-            dispatched.await_secret(&unsigned);
+        let unsigned = routes
+            .iter()
+            .filter(|route| route.signer != verified.signer);
+        if checked.winners.is_empty() && verified.has_signed(routes) {
+            dispatched.await_secret(&Vec::from_iter(unsigned.clone()));
         }
-        for route in &receivers {
-            dispatched.add(notice, route);
-        }
-        for route in unsigned.iter().filter(|route| route.former.is_none()) {
+        for route in unsigned.filter(|route| route.former.is_none()) {
             self.doubted_secrets
                 .add(route.account, route.instance, post.arrived);
         }
-        bystanders.extend(unsigned);
-        for route in bystanders {
-            if receivers.iter().all(|other| other.account != route.account)
-                && let Some(events) = possible_stops(&notice.events)
-            {
-                dispatched.bystanders.push((route.clone(), events));
-            }
+        for route in checked.winners {
+            dispatched.add(notice, route);
+        }
+        for route in checked.bystanders {
+            let events = possible_stops(&notice.events);
+            dispatched
+                .bystanders
+                .extend(events.map(|events| (route.clone(), events)));
         }
     }
 

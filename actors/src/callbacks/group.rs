@@ -81,7 +81,7 @@ impl Callbacks {
         let Arrivals { new, erased } = self.without_repetitions(instance, replies).await?;
         if !erased.is_empty() {
             let requests = Box::pin(self.requests_of_erased(instance, &erased, &words)).await?;
-            self.append_requests(instance, epoch, requests).await?;
+            self.append_requests(instance, epoch, requests, &[]).await?;
         }
         if !new.is_empty() {
             self.keep_hidden_numbers(instance, &new).await?;
@@ -103,7 +103,7 @@ impl Callbacks {
         }
         // Also for repeated replies, whose first attempt may have ended before this step.
         let requests = self.opt_outs.carried_by(instance.account, &links).await?;
-        self.append_requests(instance, epoch, requests).await
+        self.append_requests(instance, epoch, requests, &[]).await
     }
 
     pub(super) async fn append_requests(
@@ -111,10 +111,12 @@ impl Callbacks {
         instance: &Instance,
         epoch: Epoch,
         requests: Vec<OptOutRequest>,
+        links: &[AddressLink],
     ) -> Result<(), EngineError> {
-        if !requests.is_empty() {
+        if !requests.is_empty() || !links.is_empty() {
             let content = GroupAppend {
                 requests,
+                links,
                 ..GroupAppend::default()
             };
             self.append(instance, epoch, content).await?;

@@ -45,7 +45,8 @@ impl Setups {
         {
             return Ok(names);
         }
-        self.confirm_number(instance).await;
+        // This stores the confirmation, which decides while no token works.
+        self.callbacks.has_access(instance, subject).await.ok();
         for (account, other) in accounts.into_iter().zip(others) {
             if let Some(other) = other
                 && channels

@@ -1,5 +1,5 @@
 //! Opt-outs for bystanders: accounts that have sent from a number, but do not get its replies. They
-//! have deleted the number, or lack the secret that signed the post.
+//! have deleted or left the number, or lack the secret that signed the post.
 //!
 //! Any account can sign a post with a secret of its own. So a post counts for an account that lacks
 //! its secret only if the channel confirms that this is the secret of the app. Refusing the post
@@ -8,9 +8,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::opt_outs::suppression::{OptOutRequest, OptOutState, Wish};
+use zajil_model::people::identity::AddressLink;
 use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_transport::{ChangeSubject, ManagementError, Secrets, TransportEvent};
@@ -26,20 +26,25 @@ use crate::runtime::shard_router::owner_request;
 /// a secret that was reset must soon stop counting.
 pub(in crate::callbacks) const ANSWER_LIFETIME: Lifetime = Lifetime::of(Duration::from_mins(1));
 
-/// Whether a secret is that of an app, or whether an instance may read a number with that secret.
-pub(in crate::callbacks) type Answers = ReadCache<Question, bool, EngineError>;
+/// By all that the answer depends on: the number, the encrypted secrets of its instance, and the
+/// secret of the post.
+pub(in crate::callbacks) type Answers =
+    ReadCache<(Question, Box<str>, Box<[u8]>, SignerId), bool, EngineError>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(in crate::callbacks) enum Question {
-    Secret(AppKey, SignerId),
-    Access(InstanceId, Box<str>, SignerId),
+    /// Whether the secret of a post is that of this app.
+    Secret(Box<str>),
+    /// Whether the token of an instance may read a number now.
+    Access,
 }
 
 owner_request!(
-    /// Stores opt-outs and their events, without the replies behind them.
+    /// Stores opt-outs, their events and the addresses of their people, without the replies behind them.
     pub struct StoreOptOuts {
         instance: Arc<Instance>,
         requests: Vec<OptOutRequest>,
+        links: Vec<AddressLink>,
     }
 
     #[number(412)]
@@ -58,13 +63,22 @@ owner_request!(
                 new.push(request);
             }
         }
-        callbacks.append_requests(instance, epoch, new).await
+        callbacks
+            .append_requests(instance, epoch, new, &self.links)
+            .await?;
+        let carried = callbacks
+            .opt_outs
+            .carried_by(instance.account, &self.links)
+            .await?;
+        callbacks
+            .append_requests(instance, epoch, carried, &[])
+            .await
     }
 );
 
 impl Callbacks {
-    /// Stores the opt-outs among the events of a post for one bystander. Only an opt-out costs a
-    /// call to the channel. A START is left out: a consent counts only with the reply that proves it.
+    /// Stores the opt-outs and the moves of people in a post for one bystander. Only these cost a
+    /// call to the channel. A START counts only with the reply that proves it, so it is left out.
     pub(in crate::callbacks) async fn store_for_bystander(
         &self,
         app: &AppKey,
@@ -78,73 +92,86 @@ impl Callbacks {
             .words_for((route.account, route.instance), &replies, words)
             .await?;
         self.add_keywords(&instance, &replies, &mut words).await;
-        let mut requests = Vec::from_iter(replies.iter().flat_map(|reply| reply.requests(&words)));
-        requests.retain(|request| !matches!(request.wish, Wish::Start(_)));
+        let (mut requests, mut links) = (Vec::new(), Vec::new());
+        for reply in &replies {
+            let (request, own) = (reply.request(&words), reply.links());
+            let request = request.filter(|request| !matches!(request.wish, Wish::Start(_)));
+            if request.is_some() || own.iter().any(|link| link.moved_at.is_some()) {
+                requests.extend(request);
+                links.extend(own);
+            }
+        }
         // The cached route outlasts the deletion of its account by seconds.
-        if requests.is_empty() || (instance.is_deleted && instance.former_routes.is_empty()) {
+        let is_gone = instance.is_deleted && instance.former_routes.is_empty();
+        if is_gone || (requests.is_empty() && links.is_empty()) {
             return Ok(());
         }
         if route.signer != verified.signer {
-            let question = Question::Secret(app.clone(), verified.signer);
-            let is_genuine = self.ask(question, &instance, verified).await;
+            let ask = |question| self.ask(question, route, verified.signer, verified.secrets());
+            let is_genuine = ask(Question::Secret(app.id.clone())).await;
             // A forged post costs the bystander no call. And the channel's silence about the secret
             // is an error only if the bystander has access.
-            if is_genuine == Ok(false) {
-                return Ok(());
-            }
-            let question = Question::Access(instance.id, route.number.clone(), verified.signer);
-            let has_access = match self.former_right(&instance, route) {
-                Some(is_confirmed) => is_confirmed,
-                None => self.ask(question, &instance, verified).await?,
-            };
-            if !(has_access && is_genuine?) {
+            if is_genuine == Ok(false) || !ask(Question::Access).await? || !is_genuine? {
                 return Ok(());
             }
         }
-        let (shard, request) = (instance.id.shard(), StoreOptOuts { instance, requests });
+        let (shard, request) = (
+            instance.id.shard(),
+            StoreOptOuts {
+                instance,
+                requests,
+                links,
+            },
+        );
         self.node.shard_router.execute(shard, request, self).await?
     }
 
-    async fn ask(
+    /// Ignores a stored confirmation, which outlasts the access. `signing` replaces the instance's
+    /// own secret, because the app may demand a proof of its present secret with every call.
+    pub(in crate::callbacks) async fn ask(
         &self,
         question: Question,
-        instance: &Arc<Instance>,
-        verified: &Verified,
-    ) -> Result<bool, EngineError> {
-        let (asked, instance) = (question.clone(), Arc::clone(instance));
-        let read = || self.clone().answer(asked, instance, verified.secrets());
-        self.answers.get(&question, read).await
-    }
-
-    /// A stored confirmation of access is not enough here, because resetting the secret is how a
-    /// business locks out a former partner.
-    async fn answer(
-        self,
-        question: Question,
-        instance: Arc<Instance>,
+        route: &Route,
+        signer: SignerId,
         signing: Secrets,
     ) -> Result<bool, EngineError> {
-        let channels = self.directory.channels();
-        let channel = channels.get(instance.transport);
-        let Some(management) = channel.and_then(|channel| channel.management()) else {
-            return Ok(false);
-        };
-        let (answer, is_trusted) = match &question {
-            Question::Secret(app, _) => (management.confirm_secret(&app.id, &signing).await, true),
-            Question::Access(_, number, _) => {
-                // The app may demand a proof of its present secret with every call.
-                let own = channels.secrets_of(&instance).unwrap_or_default();
-                let (settings, secrets) = (&instance.settings, own.replaced_by(signing));
-                let answer = management.confirm_access(settings, &secrets, ChangeSubject::Number);
-                (answer.await, instance.confirmed_ids.contains(number))
+        let (instance, number) = (self.instance_at(route).await?, route.number.clone());
+        if question == Question::Access
+            && let Some(is_confirmed) = self.former_right(&instance, route)
+        {
+            return Ok(is_confirmed);
+        }
+        let sealed = instance.secrets.as_bytes().into();
+        let (key, callbacks) = (
+            (question.clone(), number.clone(), sealed, signer),
+            self.clone(),
+        );
+        let read = || async move {
+            let channels = callbacks.directory.channels();
+            let channel = channels.get(instance.transport);
+            let Some(management) = channel.and_then(|channel| channel.management()) else {
+                return Ok(false);
+            };
+            let secrets = channels
+                .secrets_of(&instance)
+                .unwrap_or_default()
+                .replaced_by(signing);
+            let answer = match &question {
+                Question::Secret(app) => management.confirm_secret(app, &secrets),
+                Question::Access => {
+                    management.confirm_access(&instance.settings, &secrets, ChangeSubject::Number)
+                }
+            };
+            // A stranger could keep their own token throttled, so that no post is confirmed.
+            let is_stranger =
+                question == Question::Access && !instance.confirmed_ids.contains(&number);
+            match answer.await {
+                Ok(()) => Ok(true),
+                Err(ManagementError::Refused { .. }) if is_stranger => Ok(false),
+                Err(error) if !callbacks.templates.passes(&instance, &error) => Ok(false),
+                Err(_) => Err(EngineError::Unavailable(problem::events_not_stored())),
             }
         };
-        match answer {
-            Ok(()) => Ok(true),
-            // A stranger could keep their own token throttled, so that the post is never confirmed.
-            Err(ManagementError::Refused { .. }) if !is_trusted => Ok(false),
-            Err(error) if !self.templates.passes(&instance, &error) => Ok(false),
-            Err(_) => Err(EngineError::Unavailable(problem::events_not_stored())),
-        }
+        self.answers.get(&key, read).await
     }
 }

@@ -168,7 +168,11 @@ impl Callbacks {
             } => (self.directory.number_routes(app, number).await?, *signer),
         };
         let checked = self.check_rivals(&routes, signer).await;
-        for route in checked.winners {
+        let signed = checked
+            .bystanders
+            .into_iter()
+            .filter(|route| route.signer == signer);
+        for route in checked.winners.into_iter().chain(signed) {
             self.store_opt_outs((route.account, route.instance), replies)
                 .await?;
         }

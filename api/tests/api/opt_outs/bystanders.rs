@@ -14,6 +14,7 @@ use zajil_model::id::AccountId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Purpose;
 use zajil_model::problem::{self, Problem, code};
+use zajil_model::replies::inbound::InboundMessage;
 use zajil_model::time::Timestamp;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::{Store as _, Table};
@@ -467,16 +468,65 @@ async fn stop_reaches_exactly_the_accounts_with_access() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn account_that_has_lost_access_and_secret_hears_nothing() {
+async fn account_that_has_lost_access_hears_nothing() {
+    for secret in [GENUINE, "outdated"] {
+        for is_deleted in [false, true] {
+            let site = Site::with_number().await;
+            site.connect(site.other, "1", "1", secret).await;
+            let revoked = json!({ "secrets": { "token": "revoked" } });
+            site.manage(site.other, "PATCH /instances/n1", revoked)
+                .await;
+            if is_deleted {
+                site.delete(site.other).await;
+            }
+
+            site.write(GENUINE, "STOP").await.unwrap();
+
+            assert_eq!(site.stopped().await, [true, false], "{secret} {is_deleted}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn earlier_access_decides_while_no_token_works() {
     let site = Site::with_number().await;
-    site.connect(site.other, "1", "1", "outdated").await;
-    let revoked = json!({ "secrets": { "token": "revoked" } });
-    site.manage(site.other, "PATCH /instances/n1", revoked)
-        .await;
+    site.connect(site.other, "1", "2", GENUINE).await;
+    site.write(GENUINE, "Hello").await.unwrap();
+    let expired = json!({ "secrets": { "token": "expired" } });
+    site.manage(site.own, "PATCH /instances/n1", expired).await;
 
     site.write(GENUINE, "STOP").await.unwrap();
 
     assert_eq!(site.stopped().await, [true, false]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_number_takes_nothing_from_a_present_one() {
+    let site = Site::new().await;
+    site.connect(site.other, "1", "1", GENUINE).await;
+    site.delete(site.other).await;
+    site.connect(site.own, "1", "expired", GENUINE).await;
+
+    site.write(GENUINE, "STOP").await.unwrap();
+
+    assert_eq!(site.stopped().await, [true, true]);
+    assert_eq!(site.replies().await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_number_takes_the_move_of_a_person() {
+    let site = Site::with_number().await;
+    site.delete(site.own).await;
+    let mut post: Value = serde_json::from_slice(&site.post_of(&[("1", "")])).unwrap();
+    post[0][1]["kind"] = json!(InboundMessage::NOTICE);
+    post[0][1]["moved_to"] = json!({ "phone": 966_501_110_008_u64 });
+
+    site.post(GENUINE, post.to_string().into_bytes())
+        .await
+        .unwrap();
+
+    let person = site.server.get(&format!("/people/{SARA}")).await.data();
+    assert_eq!(person["moved_to"], "+966501110008");
 }
 
 #[tokio::test(start_paused = true)]
@@ -543,6 +593,19 @@ async fn losing_an_old_id_drops_no_stop_to_the_new_one() {
 
     assert_eq!(site.stopped().await, [true, false]);
     assert_eq!(site.replies().await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_id_takes_only_a_stop_beside_its_heir() {
+    let site = Site::with_number().await;
+    let moved = json!({ "transport_settings": { "number": "2" } });
+    site.manage(site.own, "PATCH /instances/n1", moved).await;
+    site.connect(site.other, "1", "1", GENUINE).await;
+
+    site.write(GENUINE, "STOP").await.unwrap();
+
+    assert_eq!(site.stopped().await, [true, true]);
+    assert_eq!(site.replies().await, 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -128,7 +128,7 @@ async fn only_a_message_ends_the_warning_of_a_check() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn old_id_goes_to_another_account_only_with_access() -> Result<()> {
-    for (token, is_kept) in [("wrong", true), (ACCESS_TOKEN, false)] {
+    for (token, has_access) in [("wrong", false), (ACCESS_TOKEN, true)] {
         let scenario = CloudScenario::start_default().await?;
         manage(&scenario, Method::PATCH, FIRST, new_ids(1, WABA_ID, APP_ID)).await;
         let other = scenario.operator.create_account("other").await;
@@ -148,10 +148,10 @@ async fn old_id_goes_to_another_account_only_with_access() -> Result<()> {
                 .to_string()
                 .contains(&phone_number(1))
         };
-        assert_eq!(has_stop(&scenario.customer).await, is_kept);
+        assert!(has_stop(&scenario.customer).await);
         assert_eq!(
             has_stop(&scenario.operator.customer(&other.key)).await,
-            !is_kept
+            has_access
         );
     }
     Ok(())

@@ -74,6 +74,10 @@ async fn ended(server: &TestServer, path: &str) -> Value {
     server.get(path).await.data()
 }
 
+async fn is_sent(server: &TestServer, path: &str) -> bool {
+    server.get(&format!("{path}/status")).await.data()["sent_at"].is_string()
+}
+
 async fn contact_id(server: &TestServer, person: u8) -> u64 {
     let path = contact_path(server, person).await;
     path.rsplit('/').next().unwrap().parse().unwrap()
@@ -143,9 +147,9 @@ async fn scheduled_message_is_skipped_and_a_new_one_leaves() {
 
     let skipped = ended(&server, &before).await;
     assert_eq!(skipped["error"]["code"], "recipient_moved", "{skipped}");
-    let remedy = skipped["remedy"].as_str().unwrap();
+    let remedy = skipped["error"]["remedy"].as_str().unwrap();
     assert!(remedy.contains("zajil person show"), "{remedy}");
-    assert!(server.get(&after).await.data()["sent_at"].is_string());
+    assert!(is_sent(&server, &after).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -160,7 +164,7 @@ async fn late_notice_counts_from_its_first_arrival() {
 
     let skipped = ended(&server, &before).await;
     assert_eq!(skipped["error"]["code"], "recipient_moved", "{skipped}");
-    assert!(server.get(&after).await.data()["sent_at"].is_string());
+    assert!(is_sent(&server, &after).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -172,7 +176,8 @@ async fn notice_that_is_dated_ahead_stops_no_new_message() {
     report(&server, ahead).await;
 
     let after = schedule(&server, 1).await;
-    assert!(ended(&server, &after).await["sent_at"].is_string());
+    ended(&server, &after).await;
+    assert!(is_sent(&server, &after).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -196,6 +201,7 @@ async fn retry_and_follow_up_are_as_old_as_their_list() {
     announce_move(&server, named(1, 0), named(7, 0), 0).await;
 
     let retry = cancel_and_retry(&server, first).await;
+    post(&server, retry, "start", json!({})).await;
     let retried = fates(&server, retry).await;
     let follow_up = create(&server, batch("Again")).await;
     let taken = take(&server, follow_up, rows_of(first, "all")).await;

@@ -198,7 +198,7 @@ MessageFailure = TypedDict("MessageFailure", {
     # Error code of the channel, if it gave one.
     "channel_code": NotRequired[int | None],
     # Stable code of the reason.
-    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed", "template_edited", "no_consent", "not_in_filter", "invalid_values", "newer_marketing"],
+    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed", "template_edited", "no_consent", "not_in_filter", "invalid_values", "newer_marketing", "recipient_moved"],
     # The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
     "detail": NotRequired[str | None],
     # Reason as a sentence for people.

@@ -6132,6 +6132,20 @@ class AsyncPeopleResource:
         """Yields the entries of all pages of `get_person`."""
         return entries_async(self.get_person, 'messages', address=address, **kwargs)
 
+    async def unmark_person(
+        self,
+        address: str,
+        *,
+        country: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Done:
+        "Ends a person's mark."
+        return await self._threads.wrap(self._resource.unmark_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
 
 from zajil.generated import SuppressionsApi
 

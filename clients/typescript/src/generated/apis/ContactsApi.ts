@@ -184,7 +184,7 @@ export interface ImportContactsRequest {
      */
     update_names?: boolean | undefined;
     /**
-     * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
+     * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it
      */
     import_id?: string | undefined;
     /**

@@ -4,6 +4,7 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    Done,
     ErasureResponse,
     Failure,
     PersonDetailResponse,
@@ -59,6 +60,17 @@ export interface GetPersonRequest {
     batch_id?: number | undefined;
 }
 
+export interface UnmarkPersonRequest {
+    /**
+     * Phone number, with or without its +, or user id
+     */
+    address: string;
+    /**
+     * Country (ISO 3166) of a phone number without a country code. Default: the account's country
+     */
+    country?: string | undefined;
+}
+
 /**
  * 
  */
@@ -100,7 +112,7 @@ export class PeopleApi extends runtime.BaseAPI {
     }
 
     /**
-     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  Permission of the API key: `manage_contacts` for all numbers.
+     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  It includes what happened at a former phone number before the person left it. Erasing the next owner of a phone number also deletes what its former owners have left under it.  Permission of the API key: `manage_contacts` for all numbers.
      * Erases a person.
      */
     async erasePersonRaw(requestParameters: ErasePersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ErasureResponse>> {
@@ -111,7 +123,7 @@ export class PeopleApi extends runtime.BaseAPI {
     }
 
     /**
-     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  Permission of the API key: `manage_contacts` for all numbers.
+     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  It includes what happened at a former phone number before the person left it. Erasing the next owner of a phone number also deletes what its former owners have left under it.  Permission of the API key: `manage_contacts` for all numbers.
      * Erases a person.
      */
     async erasePerson(requestParameters: ErasePersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ErasureResponse> {
@@ -155,7 +167,7 @@ export class PeopleApi extends runtime.BaseAPI {
     }
 
     /**
-     * An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
+     * If a person has changed their phone number, ask for the new one. The export of the old one has only what came after the move.  An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
      * Exports all that the account holds about a person.
      */
     async exportPersonRaw(requestParameters: ExportPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<PersonExportResponse>> {
@@ -166,7 +178,7 @@ export class PeopleApi extends runtime.BaseAPI {
     }
 
     /**
-     * An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
+     * If a person has changed their phone number, ask for the new one. The export of the old one has only what came after the move.  An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
      * Exports all that the account holds about a person.
      */
     async exportPerson(requestParameters: ExportPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PersonExportResponse> {
@@ -242,6 +254,61 @@ export class PeopleApi extends runtime.BaseAPI {
      */
     async getPerson(requestParameters: GetPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PersonDetailResponse> {
         const response = await this.getPersonRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for unmarkPerson without sending the request
+     */
+    async unmarkPersonRequestOpts(requestParameters: UnmarkPersonRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['address'] == null) {
+            throw new runtime.RequiredError(
+                'address',
+                'Required parameter "address" was null or undefined when calling unmarkPerson().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/people/{address}/marks`;
+        urlPath = urlPath.replace('{address}', encodeURIComponent(String(requestParameters['address'])));
+
+        return {
+            path: urlPath,
+            method: 'DELETE',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * A status or tag such as `Blocked` then stops their marketing no longer, and is removed from their contact. Opt-outs stay. The response is 409 if the person has no mark.  Permission of the API key: `manage_contacts`.
+     * Ends a person\'s mark.
+     */
+    async unmarkPersonRaw(requestParameters: UnmarkPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
+        const requestOptions = await this.unmarkPersonRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * A status or tag such as `Blocked` then stops their marketing no longer, and is removed from their contact. Opt-outs stay. The response is 409 if the person has no mark.  Permission of the API key: `manage_contacts`.
+     * Ends a person\'s mark.
+     */
+    async unmarkPerson(requestParameters: UnmarkPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
+        const response = await this.unmarkPersonRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -79,7 +79,7 @@ export interface ImportSuppressionsRequest {
      */
     body: Blob;
     /**
-     * What the recipients opt out of. Default: all
+     * What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows
      */
     scope?: OptOutScope | undefined;
     /**
@@ -516,7 +516,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
+     * The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of their `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
      * Opts out all recipients of a list.
      */
     async importSuppressionsRaw(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
@@ -527,7 +527,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
+     * The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of their `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
      * Opts out all recipients of a list.
      */
     async importSuppressions(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {

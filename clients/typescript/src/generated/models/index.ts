@@ -1636,6 +1636,7 @@ export const ChangeReason = {
     PaymentRequired: 'payment_required',
     Poison: 'poison',
     Quarantined: 'quarantined',
+    RecipientMoved: 'recipient_moved',
     Replaced: 'replaced',
     Restricted: 'restricted',
     Session: 'session',
@@ -2274,8 +2275,8 @@ export interface Contact {
      */
     phone_number: string;
     /**
-     * True if an answer, a status or a tag stops marketing, and has created no opt-out.
-     * Deleting the contact would forget that. Absent otherwise.
+     * True if an answer that only the contact keeps, such as a no to SMS or "never asked", stops
+     * marketing. Deleting the contact would forget that. Absent otherwise.
      */
     stops_without_opt_out?: boolean | undefined;
 }
@@ -2292,9 +2293,11 @@ export interface ContactAnswer {
     /**
      * `whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing:
      * `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`.
+     * `assumed:NAME` is a column such as `Want offers?`, unless an import has given `NAME=*`.
      * `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose
      * column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds
-     * until the column gets another text.
+     * until the column gets another text. `tag:NAME` is the same for a tag such as `No SMS`, which
+     * stays with the contact.
      */
     question: string;
 }
@@ -4049,6 +4052,7 @@ export const FailureReason = {
     NotInFilter: 'not_in_filter',
     InvalidValues: 'invalid_values',
     NewerMarketing: 'newer_marketing',
+    RecipientMoved: 'recipient_moved',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -4417,6 +4421,10 @@ export interface ImportedContacts {
      * that they were never asked another question.
      */
     lost_yes?: number | undefined;
+    /**
+     * Rows whose contact belongs to a person who has left that phone number. Only their noes count.
+     */
+    moved: number;
     /**
      * Rows whose contact cannot be in a further group.
      */
@@ -6612,6 +6620,12 @@ export interface PersonDetail {
      */
     capped_by_simulation?: boolean | undefined;
     /**
+     * Id of their contact. `null` also if the contact has left its phone number, and somebody has
+     * written from this address since. An API key gets the id, and the contact's reasons in `no_marketing`,
+     * only with `manage_contacts`.
+     */
+    contact_id?: number | null | undefined;
+    /**
      * Groups of their contact. An API key gets them only with `manage_contacts`.
      */
     group_ids?: Array<number> | undefined;
@@ -6633,6 +6647,13 @@ export interface PersonDetail {
      * Pass this as `cursor` to get older messages.
      */
     next_cursor?: string | null | undefined;
+    /**
+     * Every reason why the person gets no marketing, apart from the cap. The codes are
+     * `stopped_by_person`, `marketing_stopped_by_person`, `stopped_by_account`,
+     * `stopped_until_decision` and `stopped_by_mark`, which names its `columns`. Only messages to
+     * the contact obey `contact_declined_sms`, `contact_never_asked` and `contact_has_not_agreed`.
+     */
+    no_marketing?: Array<ErrorCause> | undefined;
     /**
      * Opt-outs that are in force. The person's and yours are separate entries.
      */
@@ -6686,7 +6707,8 @@ export interface PersonDetailResponse {
  */
 export interface PersonExport {
     /**
-     * The address that you asked for, and those that WhatsApp has reported together with it.
+     * The address that you asked for, those that WhatsApp has reported together with it, and those
+     * that the person had before.
      */
     addresses: Array<string>;
     /**
@@ -6716,7 +6738,7 @@ export interface PersonExport {
      */
     refused_rows: Array<PersonRow>;
     /**
-     * Opt-outs, opt-ins and erasures.
+     * Opt-outs, opt-ins, marks and erasures.
      */
     requests: Array<PersonRequest>;
 }
@@ -6854,7 +6876,7 @@ export interface PersonMessage {
 
 
 /**
- * An opt-out, opt-in or erasure.
+ * An opt-out, opt-in, mark or erasure.
  * @export
  * @interface PersonRequest
  */
@@ -6868,11 +6890,13 @@ export interface PersonRequest {
      */
     at: string;
     /**
-     * `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.
+     * `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, your `dismissal` of one, `mark` for a
+     * status or tag such as `Blocked`, or `mark_ended`.
+     * `number_left` and `number_regained` are changes of the phone number that WhatsApp has reported.
      */
     kind: string;
     /**
-     * The reason that you gave.
+     * The reason that you gave, or the columns of a mark.
      */
     reason?: string | null | undefined;
     /**
@@ -10029,6 +10053,7 @@ export const WaitCause = {
     RecipientsMissing: 'recipients_missing',
     ValuesInvalid: 'values_invalid',
     ContactsUnread: 'contacts_unread',
+    Migration: 'migration',
     DiskFull: 'disk_full',
     CallbacksStopped: 'callbacks_stopped',
     Database: 'database',

@@ -3553,7 +3553,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3592,7 +3592,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
@@ -3684,7 +3684,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3723,7 +3723,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
@@ -3815,7 +3815,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
         date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
         consent: Annotated[Optional[List[StrictStr]], Field(description="Makes a column one of consent to marketing, and names its yes, as in `Want offers?=Yes`. Later imports remember this, until `only` has `COLUMN=*`. Can be repeated")] = None,
@@ -3854,7 +3854,7 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A later row with the same text takes back neither a no nor a status such as Blocked
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. They count as one import, unless more than 7 days pass between two of them. Only an import that began after a no or a status such as Blocked can end it
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]

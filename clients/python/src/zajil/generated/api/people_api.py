@@ -10,6 +10,7 @@ from typing_extensions import Annotated
 from pydantic import Field, StrictBool, StrictStr
 from typing import Optional
 from typing_extensions import Annotated
+lazy from zajil.generated.models.done import Done
 lazy from zajil.generated.models.erasure_response import ErasureResponse
 lazy from zajil.generated.models.person_detail_response import PersonDetailResponse
 lazy from zajil.generated.models.person_export_response import PersonExportResponse
@@ -53,7 +54,7 @@ class PeopleApi:
     ) -> ErasureResponse:
         """Erases a person.
 
-        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  Permission of the API key: `manage_contacts` for all numbers.
+        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  It includes what happened at a former phone number before the person left it. Erasing the next owner of a phone number also deletes what its former owners have left under it.  Permission of the API key: `manage_contacts` for all numbers.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -134,7 +135,7 @@ class PeopleApi:
     ) -> ApiResponse[ErasureResponse]:
         """Erases a person.
 
-        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  Permission of the API key: `manage_contacts` for all numbers.
+        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  It includes what happened at a former phone number before the person left it. Erasing the next owner of a phone number also deletes what its former owners have left under it.  Permission of the API key: `manage_contacts` for all numbers.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -215,7 +216,7 @@ class PeopleApi:
     ) -> RESTResponseType:
         """Erases a person.
 
-        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  Permission of the API key: `manage_contacts` for all numbers.
+        Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.  It includes what happened at a former phone number before the person left it. Erasing the next owner of a phone number also deletes what its former owners have left under it.  Permission of the API key: `manage_contacts` for all numbers.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -361,7 +362,7 @@ class PeopleApi:
     ) -> PersonExportResponse:
         """Exports all that the account holds about a person.
 
-        An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
+        If a person has changed their phone number, ask for the new one. The export of the old one has only what came after the move.  An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -441,7 +442,7 @@ class PeopleApi:
     ) -> ApiResponse[PersonExportResponse]:
         """Exports all that the account holds about a person.
 
-        An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
+        If a person has changed their phone number, ask for the new one. The export of the old one has only what came after the move.  An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -521,7 +522,7 @@ class PeopleApi:
     ) -> RESTResponseType:
         """Exports all that the account holds about a person.
 
-        An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
+        If a person has changed their phone number, ask for the new one. The export of the old one has only what came after the move.  An API key needs `manage_contacts` and `read_messages`, for all numbers.  Permission of the API key: `manage_contacts` for all numbers and `read_messages`.
 
         :param address: Phone number, with or without its +, or user id (required)
         :type address: str
@@ -1003,6 +1004,311 @@ class PeopleApi:
         return self.api_client.param_serialize(
             method='GET',
             resource_path='/people/{address}',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def unmark_person(
+        self,
+        address: Annotated[StrictStr, Field(description="Phone number, with or without its +, or user id")],
+        *,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> Done:
+        """Ends a person's mark.
+
+        A status or tag such as `Blocked` then stops their marketing no longer, and is removed from their contact. Opt-outs stay. The response is 409 if the person has no mark.  Permission of the API key: `manage_contacts`.
+
+        :param address: Phone number, with or without its +, or user id (required)
+        :type address: str
+        :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._unmark_person_serialize(
+            address=address,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "Done",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def unmark_person_with_http_info(
+        self,
+        address: Annotated[StrictStr, Field(description="Phone number, with or without its +, or user id")],
+        *,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[Done]:
+        """Ends a person's mark.
+
+        A status or tag such as `Blocked` then stops their marketing no longer, and is removed from their contact. Opt-outs stay. The response is 409 if the person has no mark.  Permission of the API key: `manage_contacts`.
+
+        :param address: Phone number, with or without its +, or user id (required)
+        :type address: str
+        :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._unmark_person_serialize(
+            address=address,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "Done",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def unmark_person_without_preload_content(
+        self,
+        address: Annotated[StrictStr, Field(description="Phone number, with or without its +, or user id")],
+        *,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Ends a person's mark.
+
+        A status or tag such as `Blocked` then stops their marketing no longer, and is removed from their contact. Opt-outs stay. The response is 409 if the person has no mark.  Permission of the API key: `manage_contacts`.
+
+        :param address: Phone number, with or without its +, or user id (required)
+        :type address: str
+        :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._unmark_person_serialize(
+            address=address,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "Done",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _unmark_person_serialize(
+        self,
+        address,
+        country,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Any] = self.api_client._merge_headers(_headers)
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if address is not None:
+            _path_params['address'] = address
+        # process the query parameters
+        if country is not None:
+            
+            _query_params.append(('country', country))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if not any(key.lower() == 'accept' for key in _header_params):
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='DELETE',
+            resource_path='/people/{address}/marks',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

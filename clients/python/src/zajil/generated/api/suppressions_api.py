@@ -1629,7 +1629,7 @@ class SuppressionsApi:
         self,
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256")],
         *,
-        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date")] = None,
@@ -1652,11 +1652,11 @@ class SuppressionsApi:
     ) -> ImportedResponse:
         """Opts out all recipients of a list.
 
-        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
+        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of their `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256 (required)
         :type body: bytes
-        :param scope: What the recipients opt out of. Default: all
+        :param scope: What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows
         :type scope: OptOutScope
         :param reason: Reason for the opt-outs, for your records
         :type reason: str
@@ -1741,7 +1741,7 @@ class SuppressionsApi:
         self,
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256")],
         *,
-        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date")] = None,
@@ -1764,11 +1764,11 @@ class SuppressionsApi:
     ) -> ApiResponse[ImportedResponse]:
         """Opts out all recipients of a list.
 
-        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
+        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of their `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256 (required)
         :type body: bytes
-        :param scope: What the recipients opt out of. Default: all
+        :param scope: What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows
         :type scope: OptOutScope
         :param reason: Reason for the opt-outs, for your records
         :type reason: str
@@ -1853,7 +1853,7 @@ class SuppressionsApi:
         self,
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256")],
         *,
-        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says. A value in quotes is not read as a number or date")] = None,
@@ -1876,11 +1876,11 @@ class SuppressionsApi:
     ) -> RESTResponseType:
         """Opts out all recipients of a list.
 
-        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
+        The list is read like that of a campaign, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of their `scope` any more.  A row whose only answer is the date of an opt-in is rejected. Use `only` to select the rows that say no.  Permission of the API key: `manage_contacts`.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods). CSV can be encoded as UTF-8, UTF-16, Windows-1252 or Windows-1256 (required)
         :type body: bytes
-        :param scope: What the recipients opt out of. Default: all
+        :param scope: What the recipients opt out of. Default: `marketing` for a no in a column such as `Accepts Marketing` or `Want offers?`, and `all` for other rows
         :type scope: OptOutScope
         :param reason: Reason for the opt-outs, for your records
         :type reason: str

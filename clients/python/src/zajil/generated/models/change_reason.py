@@ -37,6 +37,7 @@ class ChangeReason(str, Enum):
     PAYMENT_REQUIRED = 'payment_required'
     POISON = 'poison'
     QUARANTINED = 'quarantined'
+    RECIPIENT_MOVED = 'recipient_moved'
     REPLACED = 'replaced'
     RESTRICTED = 'restricted'
     SESSION = 'session'

@@ -30,7 +30,7 @@ class Contact(BaseModel):
     label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: StrictStr = Field(description="Phone number in E.164 format.")
-    stops_without_opt_out: Optional[StrictBool] = Field(default=None, description="True if an answer, a status or a tag stops marketing, and has created no opt-out. Deleting the contact would forget that. Absent otherwise.")
+    stops_without_opt_out: Optional[StrictBool] = Field(default=None, description="True if an answer that only the contact keeps, such as a no to SMS or \"never asked\", stops marketing. Deleting the contact would forget that. Absent otherwise.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["columns", "consent", "created_at", "group_id", "group_ids", "id", "label", "name", "phone_number", "stops_without_opt_out"]
 

@@ -19,7 +19,7 @@ class ContactAnswer(BaseModel):
     An answer about consent that a contact has stored.
     """ # noqa: E501
     answer: StrictStr = Field(description="`yes`, `no` or `unclear`, which also stands for \"never asked\".")
-    question: StrictStr = Field(description="`whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing: `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`. `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds until the column gets another text.")
+    question: StrictStr = Field(description="`whatsapp`, `sms`, `messages` (no channel is named) or `status`, or their forms for marketing: `whatsapp_marketing`, `sms_marketing`, `marketing`, `marketing_status` and `email_marketing`. `assumed:NAME` is a column such as `Want offers?`, unless an import has given `NAME=*`. `question:NAME` is a column that an import has declared. `unrecorded` is an imported no whose column was not stored. `column:NAME` is a stop mark, such as `Blocked`, that holds until the column gets another text. `tag:NAME` is the same for a tag such as `No SMS`, which stays with the contact.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["answer", "question"]
 

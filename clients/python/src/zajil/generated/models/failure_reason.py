@@ -35,6 +35,7 @@ class FailureReason(str, Enum):
     NOT_IN_FILTER = 'not_in_filter'
     INVALID_VALUES = 'invalid_values'
     NEWER_MARKETING = 'newer_marketing'
+    RECIPIENT_MOVED = 'recipient_moved'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

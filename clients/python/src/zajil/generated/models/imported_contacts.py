@@ -36,6 +36,7 @@ class ImportedContacts(BaseModel):
     joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that put an existing contact into a group.")
     kept_marks: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that empty a cell with a stop mark, such as `Blocked`. The mark stays in force.")
     lost_yes: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="People who had agreed, but not to WhatsApp, and whose marketing stops because the list says that they were never asked another question.")
+    moved: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose contact belongs to a person who has left that phone number. Only their noes count.")
     not_joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose contact cannot be in a further group.")
     not_renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would have changed a name with `update_names`.")
     opt_in_columns: Optional[List[OptInColumn]] = Field(default=None, description="The columns of the list about which you can decide with `no_means`.")
@@ -53,7 +54,7 @@ class ImportedContacts(BaseModel):
     unrecorded_taken_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The people to whom that parameter has applied.")
     updated: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that changed the label or other columns of an existing contact.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["agreed_again", "answer_columns", "can_get_marketing", "changed_columns", "columns", "declined", "declined_other_channel", "dropped_columns", "faulty_columns", "first_differing", "joined", "kept_marks", "lost_yes", "not_joined", "not_renamed", "opt_in_columns", "other_group", "over_limit", "overruling_columns", "renamed", "said_no", "said_nothing", "said_yes", "still_declined", "taken_back", "unclear", "unrecorded_noes", "unrecorded_taken_back", "updated"]
+    __properties: ClassVar[List[str]] = ["agreed_again", "answer_columns", "can_get_marketing", "changed_columns", "columns", "declined", "declined_other_channel", "dropped_columns", "faulty_columns", "first_differing", "joined", "kept_marks", "lost_yes", "moved", "not_joined", "not_renamed", "opt_in_columns", "other_group", "over_limit", "overruling_columns", "renamed", "said_no", "said_nothing", "said_yes", "still_declined", "taken_back", "unclear", "unrecorded_noes", "unrecorded_taken_back", "updated"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -161,6 +162,7 @@ class ImportedContacts(BaseModel):
             "joined": obj.get("joined"),
             "kept_marks": obj.get("kept_marks"),
             "lost_yes": obj.get("lost_yes"),
+            "moved": obj.get("moved"),
             "not_joined": obj.get("not_joined"),
             "not_renamed": obj.get("not_renamed"),
             "opt_in_columns": [OptInColumn.from_dict(_item) for _item in obj["opt_in_columns"]] if obj.get("opt_in_columns") is not None else None,

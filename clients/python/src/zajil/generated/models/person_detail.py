@@ -10,6 +10,8 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.person_in_batch import PersonInBatch
 from zajil.generated.models.person_message import PersonMessage
@@ -28,17 +30,19 @@ class PersonDetail(BaseModel):
     batch: Optional[PersonInBatch] = Field(default=None, description="Only with `batch_id`.")
     capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now, on any of its numbers.")
     capped_by_simulation: Optional[StrictBool] = Field(default=None, description="Whether only simulated numbers would skip it, because only they count simulated messages.")
+    contact_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of their contact. `null` also if the contact has left its phone number, and somebody has written from this address since. An API key gets the id, and the contact's reasons in `no_marketing`, only with `manage_contacts`.")
     group_ids: Optional[List[StrictInt]] = Field(default=None, description="Groups of their contact. An API key gets them only with `manage_contacts`.")
     messages: List[PersonMessage] = Field(description="Messages to and from the person, newest first.")
     moved_to: Optional[StrictStr] = Field(default=None, description="The new phone number or user id, if WhatsApp has announced that the person left this address.")
     name: Optional[StrictStr] = Field(default=None, description="Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the first only with `manage_contacts`.")
     next_cursor: Optional[StrictStr] = Field(default=None, description="Pass this as `cursor` to get older messages.")
+    no_marketing: Optional[List[ErrorCause]] = Field(default=None, description="Every reason why the person gets no marketing, apart from the cap. The codes are `stopped_by_person`, `marketing_stopped_by_person`, `stopped_by_account`, `stopped_until_decision` and `stopped_by_mark`, which names its `columns`. Only messages to the contact obey `contact_declined_sms`, `contact_never_asked` and `contact_has_not_agreed`.")
     opt_outs: List[Suppression] = Field(description="Opt-outs that are in force. The person's and yours are separate entries.")
     possible_opt_out: Optional[PossibleOptOut] = Field(default=None, description="A reply that probably asks to stop, and waits for your decision.")
     windows: List[ReplyWindow] = Field(description="The numbers that may send the person free-form messages now, because the person wrote lately.")
     written_to: Optional[List[InstanceName]] = Field(default=None, description="Numbers that got one of the person's last 50 messages, the latest first. Deleted numbers are left out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "batch", "capped", "capped_by_simulation", "group_ids", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
+    __properties: ClassVar[List[str]] = ["addresses", "batch", "capped", "capped_by_simulation", "contact_id", "group_ids", "messages", "moved_to", "name", "next_cursor", "no_marketing", "opt_outs", "possible_opt_out", "windows", "written_to"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -91,6 +95,12 @@ class PersonDetail(BaseModel):
             for _item_messages in self.messages:
                 _items.append(_item_messages.to_dict() if _item_messages is not None else None)
             _dict['messages'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in no_marketing (list)
+        _items = []
+        if self.no_marketing:
+            for _item_no_marketing in self.no_marketing:
+                _items.append(_item_no_marketing.to_dict() if _item_no_marketing is not None else None)
+            _dict['no_marketing'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in opt_outs (list)
         _items = []
         if self.opt_outs:
@@ -121,6 +131,11 @@ class PersonDetail(BaseModel):
         # and model_fields_set contains the field
         if self.batch is None and "batch" in self.model_fields_set:
             _dict['batch'] = None
+
+        # set to None if contact_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.contact_id is None and "contact_id" in self.model_fields_set:
+            _dict['contact_id'] = None
 
         # set to None if moved_to (nullable) is None
         # and model_fields_set contains the field
@@ -158,11 +173,13 @@ class PersonDetail(BaseModel):
             "batch": PersonInBatch.from_dict(obj["batch"]) if obj.get("batch") is not None else None,
             "capped": obj.get("capped"),
             "capped_by_simulation": obj.get("capped_by_simulation"),
+            "contact_id": obj.get("contact_id"),
             "group_ids": obj.get("group_ids"),
             "messages": [PersonMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
             "moved_to": obj.get("moved_to"),
             "name": obj.get("name"),
             "next_cursor": obj.get("next_cursor"),
+            "no_marketing": [ErrorCause.from_dict(_item) for _item in obj["no_marketing"]] if obj.get("no_marketing") is not None else None,
             "opt_outs": [Suppression.from_dict(_item) for _item in obj["opt_outs"]] if obj.get("opt_outs") is not None else None,
             "possible_opt_out": PossibleOptOut.from_dict(obj["possible_opt_out"]) if obj.get("possible_opt_out") is not None else None,
             "windows": [ReplyWindow.from_dict(_item) for _item in obj["windows"]] if obj.get("windows") is not None else None,

@@ -23,14 +23,14 @@ class PersonExport(BaseModel):
     """
     All that the account holds about a person.
     """ # noqa: E501
-    addresses: List[StrictStr] = Field(description="The address that you asked for, and those that WhatsApp has reported together with it.")
+    addresses: List[StrictStr] = Field(description="The address that you asked for, those that WhatsApp has reported together with it, and those that the person had before.")
     callbacks: Optional[List[Dict[str, Any]]] = Field(default=None, description="What Meta posted about the person, as far as it is stored for webhooks in Meta's format. If a callback also names other people, its `value` has only `withheld` and `received_at`.")
     contacts: List[Contact] = Field(description="Contacts with their phone number.")
     inbound: List[Inbound] = Field(description="Messages from the person and echoes of those to them, newest first. Their files are at `media.url`.")
     list_rows: Optional[List[PersonRow]] = Field(default=None, description="Rows of lists that became messages.")
     outbound: List[MessageDetail] = Field(description="Messages to each address, newest first.")
     refused_rows: List[PersonRow] = Field(description="Rows of lists that became no message.")
-    requests: List[PersonRequest] = Field(description="Opt-outs, opt-ins and erasures.")
+    requests: List[PersonRequest] = Field(description="Opt-outs, opt-ins, marks and erasures.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["addresses", "callbacks", "contacts", "inbound", "list_rows", "outbound", "refused_rows", "requests"]
 

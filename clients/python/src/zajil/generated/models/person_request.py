@@ -19,12 +19,12 @@ from pydantic_core import to_jsonable_python
 
 class PersonRequest(BaseModel):
     """
-    An opt-out, opt-in or erasure.
+    An opt-out, opt-in, mark or erasure.
     """ # noqa: E501
     address: StrictStr = Field(description="Phone number or user id.")
     at: datetime = Field(description="Time of the request.")
-    kind: StrictStr = Field(description="`opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.")
-    reason: Optional[StrictStr] = Field(default=None, description="The reason that you gave.")
+    kind: StrictStr = Field(description="`opt_out`, `opt_in`, `erasure`, `possible_opt_out`, your `dismissal` of one, `mark` for a status or tag such as `Blocked`, or `mark_ended`. `number_left` and `number_regained` are changes of the phone number that WhatsApp has reported.")
+    reason: Optional[StrictStr] = Field(default=None, description="The reason that you gave, or the columns of a mark.")
     scope: Optional[OptOutScope] = Field(default=None, description="The messages that it concerns.")
     source: OptOutSource = Field(description="Who asked for it.")
     additional_properties: Dict[str, Any] = {}

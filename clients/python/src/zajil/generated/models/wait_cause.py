@@ -33,6 +33,7 @@ class WaitCause(str, Enum):
     RECIPIENTS_MISSING = 'recipients_missing'
     VALUES_INVALID = 'values_invalid'
     CONTACTS_UNREAD = 'contacts_unread'
+    MIGRATION = 'migration'
     DISK_FULL = 'disk_full'
     CALLBACKS_STOPPED = 'callbacks_stopped'
     DATABASE = 'database'

@@ -41,7 +41,9 @@ impl Tally {
         for name in row.obeyed_columns() {
             note_name(&mut self.columns, name);
         }
-        for name in row.assumed_columns() {
+        // A sender who selects a value has said what the column means.
+        let is_open = |name: &&str| only.choices(name).next().is_none();
+        for name in row.assumed_columns().filter(is_open) {
             note_name(&mut self.assumed, &format!("`{name}`"));
         }
         match row.verdict {

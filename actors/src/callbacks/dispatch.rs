@@ -14,6 +14,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::{Notice, Secrets, TransportEvent};
 
+use super::opt_outs::bystanders::Question;
 use super::opt_outs::standby::possible_stops;
 use super::{Callbacks, SignedBody};
 use crate::directory::apps::{App, AppKey, FOR_STRANGERS};
@@ -131,8 +132,15 @@ impl Callbacks {
         let unsigned = routes
             .iter()
             .filter(|route| route.signer != verified.signer);
-        if checked.winners.is_empty() && verified.has_signed(routes) {
-            dispatched.await_secret(&Vec::from_iter(unsigned.clone()));
+        // The account with access has an outdated secret, unless the post is forged.
+        if checked.winners.is_empty()
+            && let Some(route) = routes.iter().find(|route| verified.reaches(route))
+        {
+            let question = Question::Secret(post.app.id.clone());
+            let is_genuine = self.ask(question, route, verified.signer, verified.secrets());
+            if is_genuine.await != Ok(false) {
+                dispatched.await_secret(&Vec::from_iter(unsigned.clone()));
+            }
         }
         for route in unsigned.filter(|route| route.former.is_none()) {
             self.doubted_secrets

@@ -26,6 +26,7 @@ use zajil_transport::{
 };
 
 use super::{SARA, changes};
+use crate::access::users::PASSWORD;
 use crate::support::{OPERATOR, TestResponse, TestServer};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -612,7 +613,10 @@ async fn old_id_takes_only_a_stop_beside_its_heir() {
 async fn only_access_reveals_that_a_number_is_shared() {
     for (own, other, is_told) in [("1", "1", true), ("2", "1", false), ("1", "2", false)] {
         let site = Site::new().await;
-        let (server, (_, admin)) = (&site.server, site.server.user("admin").await);
+        let server = &site.server;
+        let user = json!({ "email": "admin@x", "password": PASSWORD, "role": "admin" });
+        site.manage(site.own, "POST /users", user).await;
+        let admin = server.sign_in("admin@x", PASSWORD).await.unwrap();
         site.connect(site.other, "1", other, "outdated").await;
 
         let new = new_number("1", own, Some(GENUINE));

@@ -24,6 +24,7 @@ mod by_person;
 mod doubtful;
 mod export;
 mod import;
+pub(crate) mod no_marketing;
 pub(crate) mod possible;
 pub(crate) mod stop_buttons;
 

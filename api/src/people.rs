@@ -30,7 +30,7 @@ use crate::edge::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, instances_with_deleted};
 use crate::messages::login_codes::LoginCodes;
 use crate::messages::view::headline;
-use crate::opt_outs::{possible, show_opt_out};
+use crate::opt_outs::{no_marketing, possible, show_opt_out};
 use crate::outgoing::channel_rules::channel_of;
 use crate::person_name::{contacts_of, name_among};
 use crate::state::ApiState;
@@ -38,8 +38,8 @@ use crate::state::ApiState;
 mod by_sending;
 mod erase;
 mod export;
-pub(crate) mod no_marketing;
 mod shared_callbacks;
+mod unmark;
 mod unseen;
 
 pub(crate) use unseen::require_all_seen;
@@ -50,7 +50,7 @@ const LATEST_MESSAGES: usize = 50;
 pub(crate) fn serve(router: &mut Router) {
     router
         .serve(get_person)
-        .serve(no_marketing::unmark_person)
+        .serve(unmark::unmark_person)
         .serve(erase::erase_person)
         .serve(export::export_person);
 }

@@ -8,12 +8,11 @@ use zajil_contract::validate::field;
 use zajil_model::people::address::Address;
 use zajil_tasks::try_join_all;
 
-use super::show_opt_out;
+use super::{no_marketing, show_opt_out};
 use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::Call;
 use crate::edge::error::{Answer, ApiError};
-use crate::people::no_marketing;
 use crate::person_name::{contacts_of, name_among};
 
 pub(super) async fn list_opted_out_people(

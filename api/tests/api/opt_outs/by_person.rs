@@ -215,7 +215,7 @@ async fn ended_mark_is_audited_and_exported() {
     assert!(server.delete(&path).await.has_cause("not_marked"));
     let audit = server.dashboard("GET", "/audit?action=person.unmarked", Value::Null);
     assert_eq!(
-        column(&audit.await.data()["data"], "action"),
+        column(&audit.await.data()["lines"], "action"),
         json!(["person.unmarked"])
     );
     let requests = server.get(&format!("/people/{SARA}/export")).await.data()["requests"].take();

@@ -1,18 +1,14 @@
-//! Says why a person gets no marketing, and the route that ends their mark.
+//! Says why a person gets no marketing.
 
 use zajil_actors::directory::sends_while_undecided;
 use zajil_contract::causes::Cause;
-use zajil_contract::people::UnmarkPerson;
-use zajil_contract::route::Nothing;
 use zajil_model::contacts::Contact;
 use zajil_model::contacts::column::consent::{Question, Reply, StoredConsent, is_recorded_name};
 use zajil_model::opt_outs::suppression::{OptOutScope, Wishes};
 use zajil_model::people::address::Address;
 use zajil_model::problem::{self, Problem};
 
-use super::named_person;
 use crate::auth::Caller;
-use crate::call::Call;
 use crate::edge::error::Answer;
 
 /// With `without_entry`, returns the reasons that stay if the account removes its opt-out.
@@ -54,14 +50,6 @@ pub(crate) async fn reasons(
         }
     }
     Ok(Cause::of_warnings(&reasons))
-}
-
-pub(super) async fn unmark_person(call: &Call<UnmarkPerson>) -> Answer<Nothing> {
-    let address = named_person(call, &call.id, call.query.country).await?;
-    let person = call.identity().addresses_of(call.account, &address).await?;
-    call.intends(None, address.masked()).await?;
-    let has_ended = call.contacts().end_marks(call.account, &person).await?;
-    has_ended.ok_or_else(|| problem::not_marked().into())
 }
 
 fn own_answer(contact: &Contact) -> Problem {

@@ -157,7 +157,7 @@ async fn columns_of_contacts_fill_placeholders() {
 #[tokio::test(start_paused = true)]
 async fn check_judges_contacts_as_they_are_now() {
     for (mode, expected) in [
-        ("fixed", "01 sent, 02 sent, 04 sent"),
+        ("fixed", "01 sent, 02 sent, 04 no_consent"),
         ("checked", "01 sent, 02 not_in_filter, 04 no_consent"),
         (
             "growing",

@@ -209,7 +209,7 @@ impl<N: Nodes> Story<N> {
     /// Checks whom the API refuses marketing, with messages that never become due. After an
     /// interrupted change, each person is as they were, or as in `changed`.
     pub(super) async fn check_refusals(&self, changed: &People) {
-        let next_week = self.nodes.now() + Duration::from_hours(7 * 24);
+        let next_week = (self.nodes.now() + Duration::from_hours(7 * 24)).to_string();
         for route in [Route::BulkToPhones, Route::BulkToContacts] {
             let fields = json!({ "content": "Sale", "purpose": "marketing", "send_at": next_week });
             for (number, result) in self.send_bulk(route, fields).await {

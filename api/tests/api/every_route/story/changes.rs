@@ -136,7 +136,10 @@ impl Customers {
         let change = match dice.random_range(0..14) {
             0..4 => {
                 let column = *[Column::Status, Column::Tags].choose(dice)?;
-                Change::Set(number, column, column.choose_cell(dice))
+                // A form also saves the cells that nobody has touched, so such a change says nothing.
+                let cell =
+                    Some(column.choose_cell(dice)).filter(|new| !known.shows(column, *new))?;
+                Change::Set(number, column, cell)
             }
             4..6 if known.has_contact => Change::Delete(number),
             6..8 => Change::Erase(number),

@@ -73,8 +73,8 @@ pub(crate) struct Known {
     /// The step of the latest no in each column, while it is in force.
     noes: BTreeMap<Column, u32>,
     pub(super) has_contact: bool,
-    /// Whether the contact's status is `Blocked`. A mark can be in force without that.
-    shows_blocked: bool,
+    /// What the contact shows. A mark can be in force although its cell no longer says no.
+    cells: BTreeMap<Column, Cell>,
     /// Whether Meta has reported that the person has left the number.
     is_left: bool,
     /// Whether the person has another number now. Their noes may or may not stay with this one.
@@ -106,6 +106,10 @@ impl Known {
         self.noes.keys().any(|column| column.is_mark())
     }
 
+    pub(super) fn shows(&self, column: Column, cell: Cell) -> bool {
+        self.cells.get(&column) == Some(&cell)
+    }
+
     /// Whether a mark or an opt-out stops a message.
     pub(super) fn stops(&self, route: Route, purpose: Purpose) -> bool {
         let counts = |column: &Column| match column {
@@ -119,12 +123,13 @@ impl Known {
     /// Whether a new message by this route is addressed to the number at all.
     pub(super) fn is_addressed(&self, route: Route, purpose: Purpose) -> bool {
         let declines = purpose == Purpose::Marketing && self.noes.contains_key(&Column::Sms);
-        let matches = route != Route::BlockedContacts || self.shows_blocked;
+        let matches = route != Route::BlockedContacts || self.shows(Column::Status, Cell::No);
         !route.is_to_contacts() || (self.has_contact && !self.is_left && !declines && matches)
     }
 
     fn delete_contact(&mut self) {
-        (self.has_contact, self.shows_blocked) = (false, false);
+        self.has_contact = false;
+        self.cells.clear();
         self.noes.remove(&Column::Sms);
     }
 }
@@ -160,7 +165,7 @@ impl People {
                 self.note_if_marked(number, "an admin ends a mark");
                 let known = self.known(number);
                 known.noes.retain(|column, _| !column.is_mark());
-                known.shows_blocked = false;
+                known.cells.retain(|_, cell| *cell != Cell::No);
             }
             Change::RemoveOptOut(number) => {
                 self.known(number).noes.retain(|column, _| column.is_mark());
@@ -213,9 +218,7 @@ impl People {
         let step = self.step;
         let known = self.numbers.entry(number).or_default();
         known.has_contact = true;
-        if column == Column::Status {
-            known.shows_blocked = cell == Cell::No;
-        }
+        known.cells.insert(column, cell);
         match (cell, known.noes.get(&column)) {
             (Cell::No, _) => {
                 known.noes.insert(column, step);
@@ -243,7 +246,7 @@ impl People {
             self.copy_noes(from, to);
         }
         let new = self.known(to);
-        (new.has_contact, new.shows_blocked) = (true, old.shows_blocked);
+        (new.has_contact, new.cells) = (true, old.cells);
         new.noes.extend(old.noes.get_key_value(&Column::Sms));
         self.known(from).delete_contact();
     }

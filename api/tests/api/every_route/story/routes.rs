@@ -94,6 +94,7 @@ impl<N: Nodes> Story<N> {
         let label = self.ledger.on_requested(route, purpose);
         println!("{label}: {route:?}, {purpose:?}, {timing:?}");
         let due = (timing == Timing::Scheduled).then(|| self.nodes.now() + SCHEDULED_IN);
+        let due = due.map(|time| time.to_string());
         let fields = json!({ "content": label, "purpose": purpose });
         let with_time = |name: &str| with(fields.clone(), name, json!(due));
         match route {
@@ -171,9 +172,6 @@ impl<N: Nodes> Story<N> {
     async fn submit(&self, request: &Request) {
         let response = self.nodes.call(request).await;
         assert!(response.status < 500, "{request:?}: {response:?}");
-        if !response.is_confirmed() && response.status != 403 {
-            println!("{request:?}: {response:?}");
-        }
     }
 
     async fn create_campaign(&self, route: Route, mut new: Value) -> u64 {

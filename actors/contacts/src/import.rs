@@ -10,11 +10,10 @@ use crate::{ContactError, Contacts};
 
 mod consent;
 mod list;
-mod number;
+pub mod number;
 
 pub use consent::Decisions;
 pub use list::{ImportEffect, ListImport, ListRow, RowContent};
-pub use number::BEGUN_IMPORTS;
 
 /// What a preview remembers to recognise the further rows of its people: about 100,000 people with
 /// ten columns, in 80 MB of memory.

@@ -23,7 +23,7 @@ mod columns;
 pub mod earlier;
 mod find;
 mod groups;
-mod import;
+pub mod import;
 mod list;
 mod matching;
 pub mod restore;
@@ -33,9 +33,7 @@ mod selection;
 pub mod writer;
 
 pub use columns::READER_SEARCH_ROWS;
-pub use import::{
-    BEGUN_IMPORTS, Decisions, ImportEffect, ListImport, ListRow, Mode, RowContent, RowImport,
-};
+pub use import::{Decisions, ImportEffect, ListImport, ListRow, Mode, RowContent, RowImport};
 pub use list::ContactFilter;
 pub use matching::{MatchAction, MatchProgress, Matching};
 pub use scan::ContactScan;

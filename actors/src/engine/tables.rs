@@ -306,7 +306,7 @@ const CONTACT_INDEXES: &[(Declaration, Owner)] = &[
     (contacts::earlier::recount::INDEXING.declaration, MARK),
     (contacts::earlier::recount::RECOUNT.declaration, MARK),
     (opt_outs::marks::AWAITED_MARKS.declaration, MARK),
-    (contacts::BEGUN_IMPORTS.declaration, InSort),
+    (contacts::import::number::BEGUN_IMPORTS.declaration, InSort),
     (contacts::rows::COUNTS.declaration, InPartition),
     (contacts::rows::left_out::LEFT_OUT.declaration, InSort),
     (contacts::rows::index::MEMBERS.declaration, InPartition),

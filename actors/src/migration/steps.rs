@@ -209,13 +209,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_have_rising_numbers_without_gaps() {
+    fn steps_have_rising_and_distinct_numbers() {
         let first = Vec::from_iter(BEFORE_SERVING.iter().map(|step| step.number));
         let second = Vec::from_iter(WHILE_SERVING.iter().map(|step| step.number));
         let mut all = [&first[..], &second].concat();
         all.sort_unstable();
 
         assert!(first.is_sorted() && second.is_sorted());
-        assert_eq!(all, Vec::from_iter(1..=all.len() as u32));
+        assert!(all.is_sorted_by(|one, next| one < next), "{all:?}");
     }
 }

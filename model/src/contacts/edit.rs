@@ -1,7 +1,7 @@
 //! Changes the fields and columns of one contact, and keeps its stop marks in step with them.
 
 use super::{Contact, ContactChange, LABEL, NAME, check_texts};
-use crate::contacts::column::consent::{Answers, AskedColumns, Reply};
+use crate::contacts::column::consent::{Answers, AskedColumns};
 use crate::contacts::column::{Columns, are_same};
 use crate::problem::{self, Problem};
 
@@ -36,13 +36,14 @@ impl ContactChange {
     /// Leaves out the cells that stay as they are. A form sends them all, and saving it must not end a
     /// mark or a no that the contact keeps for such a cell.
     pub(super) fn drop_unchanged(&mut self, contact: &Contact) {
-        if contact.answers.has(Reply::No) {
-            self.label.take_if(|label| *label == contact.label);
-            let cells = self.columns.iter();
-            self.columns = cells
-                .filter(|(name, text)| contact.cell(name) != *text)
-                .collect();
-        }
+        let keeps_no = |column: &str| contact.answers.has_no_for(column);
+        self.label
+            .take_if(|label| *label == contact.label && keeps_no(LABEL));
+        let is_dropped = |name, text| contact.cell(name) == text && keeps_no(name);
+        let cells = self.columns.iter();
+        self.columns = cells
+            .filter(|(name, text)| !is_dropped(*name, *text))
+            .collect();
     }
 
     /// Returns the marks among the texts of the change.

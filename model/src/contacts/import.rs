@@ -51,6 +51,8 @@ pub struct RowOutcome {
     pub is_new: bool,
     /// Whether the person of the contact has left its phone number.
     pub has_moved: bool,
+    /// Whether the contact is new, and somebody has left its phone number.
+    pub has_left_number: bool,
     /// The clear noes that kept the contact from marketing before the row.
     pub earlier_noes: Answers,
     /// Whether the contact had agreed, and "never asked" to another question now stops its marketing.

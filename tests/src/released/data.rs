@@ -91,6 +91,9 @@ const NEW_DEFAULT: &str = r#"/ambiguous_words_stop: "all" → "marketing""#;
 /// A field that is gone, and said nothing about stored data.
 const REMOVED: &str = "/upgrading: false → null";
 
+/// A status such as `Blocked` now outlives its contact.
+const LASTING_MARK: &str = "/stops_without_opt_out: true → null";
+
 /// Time limit for a node to stop, and for a node with a database to acquire the next shard.
 const NODE_TIMEOUT: Duration = seconds(60);
 
@@ -408,7 +411,7 @@ fn compare(released: &str, responses: &[Value], version: &str) -> Result<()> {
         }
         changes.extend(differences(&request, &released, &today));
     }
-    changes.retain(|change| !change.ends_with(REMOVED));
+    changes.retain(|change| !change.ends_with(REMOVED) && !change.ends_with(LASTING_MARK));
     if EXCUSED_VERSIONS.contains(&version) {
         changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
     }

@@ -18,8 +18,11 @@ const INTENDED: &[&str] = &[
     // Rows get the current values of their contacts at their turn.
     "POST /batches/{id}/renew",
     "zajil campaign renew",
-    // Three further causes, for a campaign that waits for its contacts.
+    // Further causes, for a campaign that waits for its contacts or for the migration.
     "WaitCause:",
+    // The further reason `recipient_moved`.
+    "ChangeReason:",
+    "FailureReason:",
     // The progress of an upgrade node by node.
     "AwaitedNodeReport",
     "ClusterReport.upgrade_awaits",

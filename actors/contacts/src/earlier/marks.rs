@@ -38,11 +38,8 @@ impl Contacts {
         let progress @ Some(_) = row.get_bytes(store).await? else {
             return Ok(());
         };
-        let last = row
-            .decode(&progress)
-            .ok()
-            .flatten()
-            .and_then(ContactId::new);
+        let last = row.decode(&progress).ok().flatten().filter(|id| *id != 0);
+        let last = last.and_then(ContactId::new);
         let mut all = partitions::all(store, account, last, SCAN_ROWS).await?;
         let (mut marked, mut read) = (Vec::new(), 0_usize);
         while let Some((id, stored)) = all.next_row().await? {

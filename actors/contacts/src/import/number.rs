@@ -19,7 +19,7 @@ use crate::{ContactError, Contacts};
 /// Days between two requests of one import, so that a job can continue after a long weekend.
 const MAX_PAUSE_DAYS: u8 = 7;
 
-/// By the hash of the `import_id`, under each day on which the import had a request.
+/// The order of an import, by the hash of its `import_id`, under each day on which it had a request.
 pub const BEGUN_IMPORTS: ExpiringTable<(AccountId, u64), u64> = ExpiringTable::new(
     Table::People,
     "begun_imports",
@@ -60,17 +60,17 @@ impl Contacts {
             }
         }
         let import = match known {
-            Some(import) => ImportNumber(import),
+            Some(order) => ImportNumber::new(order, id),
             None => {
                 let mut names = self.stored_names(account).await?;
-                names.last_import = names.last_import.next(now);
+                names.last_import = ImportNumber::new(names.last_import.next_order(now), id);
                 step.writes.push(NAMES.row(account, ()).put(&names));
                 names.last_import
             }
         };
         if let Some(id) = id {
             let mut rows = RowGroup::default();
-            rows.put(&BEGUN_IMPORTS, now.day(), id, (account, id), &import.0);
+            rows.put(&BEGUN_IMPORTS, now.day(), id, (account, id), &import.order);
             step.writes.extend(rows.with_periods(&mut BTreeSet::new()));
         }
         step.done.import = import;

@@ -86,7 +86,7 @@ fn row(day: Day, account: AccountId, import: ImportNumber, person: u64) -> Typed
 }
 
 fn key(account: AccountId, import: ImportNumber, person: u64) -> (u64, (AccountId, u64, u64)) {
-    let import = import.0;
+    let import = u64::from(import.tag);
     (import ^ person, (account, import, person))
 }
 

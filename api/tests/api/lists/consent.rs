@@ -289,6 +289,8 @@ async fn scope_of_an_opt_out_comes_from_its_column_unless_named() {
             "marketing",
         ),
         ("Stop promotions", "yes", "", "marketing"),
+        ("Accepts Email Marketing", "no", "", "marketing"),
+        ("Want offers?", "", "", "marketing"),
         ("Newsletter", "No", "", "marketing"),
         ("Want offers?", "No", "only=Want+offers%3DNo", "marketing"),
         ("Newsletter,Unsubscribed", "Yes,yes", "", "all"),

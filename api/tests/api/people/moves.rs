@@ -27,7 +27,9 @@ fn named(phone: u8, user: u8) -> Value {
 fn inbound(server: &TestServer, sender: Value, text: &str, age: u64) -> Value {
     let at = server.engine.clock().now() - Duration::from_secs(age);
     let id = format!("{sender} {text} {at}");
-    json!({ "channel_id": id, "sender": sender, "at": at, "kind": "text", "text": text })
+    let mut message = json!({ "channel_id": id, "at": at, "kind": "text", "text": text });
+    message["sender"] = sender;
+    message
 }
 
 fn notice(server: &TestServer, old: Value, new: Value, age: u64) -> Value {
@@ -281,7 +283,9 @@ async fn import_brings_only_noes_to_the_old_contact() {
     assert_eq!(send(&server, offer, "Sale").await.status, 403);
     server.delete(&path).await;
     sleep(SECOND).await;
-    assert_eq!(import(&server, "", &list).await.data()["added"], 1);
+    let again = import(&server, "", &list).await;
+    assert_eq!(again.data()["added"], 1);
+    assert_eq!(again.cause("new_contacts_moved")["values"]["rows"], "1");
     assert!(reaches_contact(&server, 1).await);
 }
 

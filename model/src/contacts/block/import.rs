@@ -54,7 +54,7 @@ impl Block {
             row = row.only_refusals();
         }
         let (is_new, phone) = (known.is_none(), row.contact.phone);
-        let latest = self.names.last_import.max(options.import);
+        let latest = options.import.dated(self.names.last_import);
         // Also for a known contact, which another request may have created since the left-out row.
         let person = (options.import, phone.duplicate_key());
         if let Some(refusals) = self.left_out.get(&person).and_then(Tracked::current) {
@@ -73,6 +73,7 @@ impl Block {
             }
             return (None, RowOutcome::default());
         }
+        let has_left_number = is_new && row.left_at.is_some();
         let mut contact = known.unwrap_or_else(|| {
             let id = self.new_id();
             let now = row.after_erasure.map_or(self.now, |at| at.max(self.now));
@@ -85,12 +86,11 @@ impl Block {
             self.enter_marks(&contact);
         }
         self.put(id, Some(contact));
-        (
-            Some(id),
-            RowOutcome {
-                has_moved,
-                ..outcome
-            },
-        )
+        let outcome = RowOutcome {
+            has_moved,
+            has_left_number,
+            ..outcome
+        };
+        (Some(id), outcome)
     }
 }

@@ -68,7 +68,7 @@ pub(super) static MARKETING: LazyLock<Words> = LazyLock::new(|| {
 /// With [`MARKETING`] and [`WHATSAPP`], the parts of a name that asks whether a person wants messages.
 pub(super) static CONTACTING: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "offer, newsletter, message, messaging, contact you, contact me, be contacted, being \
+        "offer, newsletter, message, messaging, allow contact, contact you, contact me, be contacted, being \
          contacted, oferta, boletín, mensaje, contactar, contactad, contactemos, promoções, \
          mensagem, mensagens, contatar, contatad, entrar em contato, offre, infolettre, vous \
          contacter, me contacter, être contacté, Angebot, Nachricht, kontaktier, messaggi, \
@@ -82,7 +82,7 @@ pub(super) static CONTACTING: LazyLock<Words> = LazyLock::new(|| {
 /// With [`OPT_OUT`], the parts of a name under which a no may be the answer that wants messages.
 pub(super) static STOPPING: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "stop, block, cancel, mute, pause, disable, exclude, remove, refuse, decline, reject, \
+        "stop, hide, block, cancel, mute, pause, disable, exclude, remove, refuse, decline, reject, \
          suppress, do not, don't, not want, not receive, not to, never, no offers, no promo, \
          no newsletter, no messages, de baja, dejar de, no quier, no dese, no recibir, bloque, \
          parar de, não quer, não desej, não receb, désabonn, désinscri, arrêt, ne pas, ne plus, \
@@ -102,7 +102,7 @@ pub(super) static COUNTABLE: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static RECORDS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "sent, received, delivered, read, unread, opened, clicked, used, redeemed, count, total, \
-         number, last, code, id, عدد",
+         number, last, code, id, applied, gift, عدد",
     )
 });
 

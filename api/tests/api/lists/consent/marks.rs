@@ -119,7 +119,6 @@ async fn oldest_of_many_imports_lifts_no_newer_no() {
     for answer in ["yes", "no", "no", "no", "no", "no"] {
         say(&server, 1, &format!("Opt-in={answer}")).await;
     }
-    tokio::time::sleep(Duration::from_hours(72)).await;
 
     say(&server, 1, "Opt-in=yes ?? import_id=first").await;
 
@@ -147,7 +146,7 @@ async fn change_stops_a_queued_offer_and_outranks_a_running_import() {
     let shown = server.get(&format!("/messages/{id}")).await;
     assert_eq!(shown.data()["status"], "failed", "{}", shown.text);
     assert!(shown.text.contains("no_consent"), "{}", shown.text);
-    change(&server, 1, json!({ "columns": { "Status": "Active" } })).await;
+    change(&server, 1, json!({ "columns": { "Status": "Regular" } })).await;
     assert!(!is_marked(&server, 1).await);
 }
 

@@ -32,11 +32,16 @@ crate::listed_enum! {
     }
 }
 
-/// Orders the imports of an account by when they began. The tags of version 0.8 are below all numbers.
+/// Tells the imports of an account apart, and orders them by when they began.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
-pub struct ImportNumber(pub u64);
+pub struct ImportNumber {
+    /// 0 in the answers that version 0.8 has stored.
+    pub order: u64,
+    /// A hash of the `import_id`. An import never lifts its own no, however long it has paused.
+    pub tag: u32,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
@@ -52,14 +57,41 @@ pub struct Answer {
 }
 
 impl ImportNumber {
-    pub const NONE: Self = Self(0);
+    pub const NONE: Self = Self { order: 0, tag: 0 };
     /// A preview counts as the latest import.
-    pub const PREVIEW: Self = Self(u64::MAX);
+    pub const PREVIEW: Self = Self {
+        order: u64::MAX,
+        tag: u32::MAX,
+    };
 
-    /// The time keeps the numbers rising after a restore.
+    /// `id` is the hash of the `import_id`.
+    pub fn new(order: u64, id: Option<u64>) -> Self {
+        let hash = id.unwrap_or(order);
+        let tag = (hash ^ (hash >> 32)) as u32;
+        Self { order, tag }
+    }
+
+    /// Returns the order of the next import. The time keeps it rising after a restore.
+    pub fn next_order(self, now: Timestamp) -> u64 {
+        (self.order + 1).max(now.as_micros().unsigned_abs() / 1_000)
+    }
+
+    /// Returns the number for a no that this import gives, when `latest` has begun last.
     #[must_use]
-    pub fn next(self, now: Timestamp) -> Self {
-        Self((self.0 + 1).max(now.as_micros().unsigned_abs() / 1_000))
+    pub fn dated(self, latest: Self) -> Self {
+        let order = self.order.max(latest.order);
+        Self { order, ..self }
+    }
+
+    /// Whether this import may lift a no with the number `no`.
+    pub(super) const fn follows(self, no: Self) -> bool {
+        self.order > no.order && self.tag != no.tag
+    }
+
+    fn parse(text: &str) -> Self {
+        let both = u128::from_str_radix(text.trim(), 16).unwrap_or(0);
+        let (order, tag) = ((both >> 32) as u64, both as u32);
+        Self { order, tag }
     }
 }
 
@@ -102,7 +134,7 @@ impl Answer {
             question,
             column: mark_name(column),
             reply: *Reply::ALL.iter().find(|own| is(own.label(), reply))?,
-            import: ImportNumber(u64::from_str_radix(import.trim(), 16).unwrap_or(0)),
+            import: ImportNumber::parse(import),
             origins: Origins::NONE,
         })
     }
@@ -214,7 +246,8 @@ impl fmt::Display for Answer {
             return Ok(());
         }
         if self.import != ImportNumber::NONE {
-            write!(f, "#{:x}", self.import.0)?;
+            let ImportNumber { order, tag } = self.import;
+            write!(f, "#{:x}", u128::from(order) << 32 | u128::from(tag))?;
         }
         for (column, given) in self.origins.iter() {
             write!(f, "; {subject}@{column}={}", given.label())?;

@@ -38,7 +38,7 @@ impl Answers {
         all.dedup_by(|later, first| {
             let is_repeated = later.has_subject_of(first) && later.reply == first.reply;
             if is_repeated {
-                first.import = first.import.max(later.import);
+                first.import = later.import;
             }
             is_repeated
         });
@@ -73,14 +73,14 @@ impl Answers {
     #[must_use]
     pub fn refusals_since(&self, import: ImportNumber) -> Self {
         self.refusals()
-            .only(&|no| no.question.is_mark() || no.import >= import)
+            .only(&|no| no.question.is_mark() || !import.follows(no.import))
     }
 
     /// Keeps each no that `import` gives now from all imports that have begun so far.
     pub fn date_noes(&mut self, import: ImportNumber, latest: ImportNumber) {
         for no in &mut self.0 {
             if no.reply == Reply::No && no.import == import {
-                no.import = import.max(latest);
+                no.import = import.dated(latest);
             }
         }
     }

@@ -6,6 +6,7 @@ use super::{
     Answer, Answers, Cell, Consent, ImportNumber, Medium, Reply, Row, Wanted, names_offers,
     says_no, says_stop,
 };
+use crate::contacts::column::is_question;
 use crate::opt_outs::suppression::OptOutScope;
 use crate::problem::{self, Problem};
 
@@ -257,7 +258,19 @@ fn scope_of_opt_out(row: &Row<'_, '_>, statements: &[Statement<'_>]) -> OptOutSc
         _ => (said.is_assumed || names_offers(said.column)).then_some(OptOutScope::Marketing),
     };
     let causes = noes.chain(statements.iter().filter(is_selected));
-    causes.filter_map(scope).max().unwrap_or(OptOutScope::All)
+    // Zajil does not obey a column such as `Accepts Email Marketing`, but it still tells the scope.
+    let declines = |cell: &Cell<'_>| {
+        let is_no = says_no(cell.text) || (cell.text.is_empty() && is_question(cell.column));
+        is_no && names_offers(cell.column) && !row.is_ignored(cell.column)
+    };
+    let of_others = || {
+        row.cells
+            .iter()
+            .any(declines)
+            .then_some(OptOutScope::Marketing)
+    };
+    let scope = causes.filter_map(scope).max().or_else(of_others);
+    scope.unwrap_or(OptOutScope::All)
 }
 
 fn refusal(cell: &Cell<'_>) -> Option<OptOutScope> {

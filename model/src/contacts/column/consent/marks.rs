@@ -78,7 +78,7 @@ impl Answers {
     /// Returns the [noted](Self::note_marks) marks that an import cannot end.
     #[must_use]
     pub fn marks_since(&self, import: ImportNumber) -> Self {
-        let mut marks = self.only(&|mark| mark.import >= import);
+        let mut marks = self.only(&|mark| !import.follows(mark.import));
         for mark in &mut marks.0 {
             mark.import = ImportNumber::NONE;
         }
@@ -125,6 +125,12 @@ impl Answers {
             }
         }
         has_kept
+    }
+
+    /// Whether these answers keep a mark or an assumed no for a column.
+    pub fn has_no_for(&self, column: &str) -> bool {
+        self.iter()
+            .any(|answer| answer.reply == Reply::No && answer.column == mark_name(column))
     }
 
     pub fn has_marks(&self) -> bool {

@@ -57,7 +57,7 @@ impl Answers {
 /// Whether an answer that is not a no takes the place of an earlier one.
 fn replaces(answer: &Answer, earlier: &Answer) -> bool {
     // The marks that an import cannot end are added to its rows.
-    let is_later = answer.import > earlier.import || earlier.question.is_mark();
+    let is_later = answer.import.follows(earlier.import) || earlier.question.is_mark();
     match earlier.reply {
         Reply::No => answer.asks_again(earlier) && answer.reply == Reply::Yes && is_later,
         Reply::NeverAsked => answer.settles(earlier),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 use zajil_model::time::Timestamp;
 
-use crate::clock::wall_micros;
+use crate::clock::{Stopwatch, wall_micros};
 use crate::cloud_api::{CloudApi, CloudCluster, CloudScenario, CloudScenarioBuilder};
 use crate::cluster::ClusterBuilder;
 use crate::http::{Http, RequestOptions};
@@ -42,7 +42,7 @@ struct RealNodes {
     /// Counts the kills, which meet each node in turn.
     kills: u8,
     /// The ids of the messages that the story has judged.
-    judged: BTreeSet<u64>,
+    judged: BTreeSet<String>,
 }
 
 /// # Errors
@@ -72,11 +72,6 @@ fn script() -> Value {
 }
 
 async fn run(processes: Processes, instance: u64, kills: f64) {
-    // Meta recognises no repeated message, and the story demands that each one arrives.
-    let resend = Some(json!({ "on_ambiguous": "resend" }));
-    let (operator, account) = (processes.node(0).operator(), processes.account().id);
-    let changed = operator.dashboard(account, Method::PATCH, "/account", resend);
-    changed.await.expect_status(200);
     let nodes = RealNodes {
         processes,
         instance,
@@ -84,15 +79,11 @@ async fn run(processes: Processes, instance: u64, kills: f64) {
         kills: 0,
         judged: BTreeSet::new(),
     };
+    nodes.resend_when_in_doubt().await;
     let seed = seeded_rng("every_route").random();
     let mut story = Story::new(nodes, People::default(), seed);
 
     story.run(ROUNDS, kills).await;
-
-    // The story takes the messages from the API, so Meta must have got no others.
-    let frames = story.nodes.processes.cloud_api().frames().into_iter();
-    let shown: BTreeSet<_> = frames.filter(|own| own.shown).map(|own| own.id).collect();
-    assert_eq!(shown.len(), story.nodes.judged.len());
 }
 
 impl Processes {
@@ -167,6 +158,31 @@ impl RealNodes {
         response.expect("a running node responds")
     }
 
+    /// Meta recognises no repeated message, and the story demands that each one arrives.
+    async fn resend_when_in_doubt(&self) {
+        let (node, account) = (self.processes.node(0), self.processes.account().id);
+        let address = node.addresses().operations().expect("the node runs");
+        let change = json!({ "account_id": account.to_string(), "on_ambiguous": "resend" });
+        let bearer = format!("Bearer {}", node.operator().token());
+        let options = RequestOptions::json(&change).with("authorization", bearer);
+        let url = format!("http://{address}/accounts");
+        let changed = self.http.call(Method::PATCH, &url, options).await;
+        changed.expect("a running node responds").expect_status(200);
+    }
+
+    /// Returns the messages that have the status `read`.
+    async fn read_messages(&self) -> Vec<Value> {
+        let (mut messages, mut cursor) = (Vec::new(), Some(String::new()));
+        while let Some(after) = cursor {
+            let path = format!("/messages?status=read&per_page=100{after}");
+            let page = self.get(&path).await.data();
+            messages.extend(page["data"].as_array().into_iter().flatten().cloned());
+            let next = page["next_cursor"].as_str();
+            cursor = next.map(|next| format!("&cursor={next}"));
+        }
+        messages
+    }
+
     /// Returns when Zajil has stored the move.
     async fn report_move(&self, from: Number, to: Number) -> Response {
         let system = json!({
@@ -216,24 +232,24 @@ impl Nodes for RealNodes {
         response
     }
 
-    /// The ledger of the simulator has no contents, so this lists the messages that it has confirmed.
+    /// The ledger of the simulator has no contents. So this takes them from the API, and waits until
+    /// that shows as many messages as the simulator has delivered.
     async fn take_sent(&mut self) -> Vec<(String, String)> {
-        let (mut sent, mut cursor) = (Vec::new(), Some(String::new()));
-        while let Some(after) = cursor {
-            let path = format!("/messages?status=read&per_page=100{after}");
-            let page = self.get(&path).await.data();
-            for message in page["data"].as_array().into_iter().flatten() {
-                if self
-                    .judged
-                    .insert(message["id"].as_u64().unwrap_or_default())
-                {
+        let (mut sent, waited) = (Vec::new(), Stopwatch::start());
+        loop {
+            let frames = self.processes.cloud_api().frames().into_iter();
+            let shown: BTreeSet<_> = frames.filter(|own| own.shown).map(|own| own.id).collect();
+            for message in self.read_messages().await {
+                if self.judged.insert(message["id"].to_string()) {
                     let recipient = message["recipient_number"].as_str().unwrap_or_default();
                     sent.push((recipient.to_owned(), message.to_string()));
                 }
             }
-            let next = page["next_cursor"].as_str();
-            cursor = next.map(|next| format!("&cursor={next}"));
+            if self.judged.len() >= shown.len() {
+                return sent;
+            }
+            assert!(waited.elapsed() < seconds(300), "Meta got other messages");
+            sleep(seconds(1)).await;
         }
-        sent
     }
 }

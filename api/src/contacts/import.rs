@@ -206,8 +206,7 @@ fn finish(
     let (mut imported, warnings) = import.finish(list)?;
     call.warn(warnings);
     call.warn(reader.cells.warnings());
-    let left = counted.left_numbers;
-    call.warn((left > 0).then(|| problem::new_contacts_moved(left)));
+    call.warn(counted.has_left_number.then(problem::new_contacts_moved));
     call.warn(counts.warnings(matches!(mode, Mode::Preview)));
     imported.ignored_columns.extend(reader.layout.skipped);
     imported.contacts = Some(counts);

@@ -291,6 +291,8 @@ async fn scope_of_an_opt_out_comes_from_its_column_unless_named() {
         ("Stop promotions", "yes", "", "marketing"),
         ("Accepts Email Marketing", "no", "", "marketing"),
         ("Want offers?", "", "", "marketing"),
+        ("Offers sent", "0", "", "all"),
+        ("Accepts Email Marketing,Status", "no,STOP", "", "all"),
         ("Newsletter", "No", "", "marketing"),
         ("Want offers?", "No", "only=Want+offers%3DNo", "marketing"),
         ("Newsletter,Unsubscribed", "Yes,yes", "", "all"),

@@ -285,8 +285,24 @@ async fn import_brings_only_noes_to_the_old_contact() {
     sleep(SECOND).await;
     let again = import(&server, "", &list).await;
     assert_eq!(again.data()["added"], 1);
-    assert_eq!(again.cause("new_contacts_moved")["values"]["rows"], "1");
+    assert!(again.has_cause("new_contacts_moved"), "{}", again.text);
     assert!(reaches_contact(&server, 1).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn mark_of_the_old_contact_holds_at_the_new_number() {
+    let server = with_club(1).await;
+    sleep(5 * SECOND).await;
+    announce_move(&server, named(1, 1), named(7, 7), 0).await;
+    sleep(5 * SECOND).await;
+    let path = contact_path(&server, 1).await;
+
+    for (status, expected) in [("Blocked", 403), ("Active", 201)] {
+        let change = json!({ "columns": { "Status": status } });
+        server.call("PATCH", &path, change).await;
+        let offer = json!({ "recipient": number(7), "purpose": "marketing" });
+        assert_eq!(send(&server, offer, "Sale").await.status, expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]

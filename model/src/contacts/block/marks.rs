@@ -47,15 +47,19 @@ impl Block {
         for own in self.marks.values() {
             let (person, mut both) = (&own.person, own.stored.clone());
             both.include(&own.current);
-            let mut mark = state_of(person).mark;
+            let state = state_of(person);
+            // A move carries only what is older. So a contact that it has left behind dates back.
+            let contact = person.phone().and_then(|phone| self.contact_of(phone));
+            let since = contact.map(Contact::has_phone_since);
+            let (mut mark, back) = (state.mark, since.filter(|_| state.left_at() >= since));
             if own.new_since.is_some() || both.exceed(&own.stored) {
-                mark = mark.next(&both, own.new_since.unwrap_or(self.now));
+                mark = mark.next(&both, back.or(own.new_since).unwrap_or(self.now));
                 plan.added.push(mark.request(person, &both));
             } else if both != own.stored {
                 plan.renewed.push(mark.request(person, &both));
             }
             if both.exceed(&own.current) {
-                let rest = mark.next(&own.current, self.now);
+                let rest = mark.next(&own.current, back.unwrap_or(self.now));
                 plan.ended.push(rest.request(person, &own.current));
             }
         }

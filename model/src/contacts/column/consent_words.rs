@@ -82,7 +82,7 @@ pub(super) static CONTACTING: LazyLock<Words> = LazyLock::new(|| {
 /// With [`OPT_OUT`], the parts of a name under which a no may be the answer that wants messages.
 pub(super) static STOPPING: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "stop, hide, block, cancel, mute, pause, disable, exclude, remove, refuse, decline, reject, \
+        "stop, hide, hidden, disallow, block, cancel, mute, pause, disable, exclude, remove, refuse, decline, reject, \
          suppress, do not, don't, not want, not receive, not to, never, no offers, no promo, \
          no newsletter, no messages, de baja, dejar de, no quier, no dese, no recibir, bloque, \
          parar de, não quer, não desej, não receb, désabonn, désinscri, arrêt, ne pas, ne plus, \

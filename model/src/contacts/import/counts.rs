@@ -17,7 +17,7 @@ pub struct ImportCounts {
     pub joined: u64,
     pub not_joined: u64,
     pub moved: u64,
-    pub left_numbers: u64,
+    pub has_left_number: bool,
     pub other_group: u64,
     pub renamed: u64,
     pub not_renamed: u64,
@@ -83,7 +83,7 @@ impl ImportCounts {
         self.updated += u64::from(outcome.has_changed_columns);
         self.joined += u64::from(outcome.has_joined);
         self.not_joined += outcome.not_joined;
-        self.left_numbers += u64::from(outcome.has_left_number);
+        self.has_left_number |= outcome.has_left_number;
         self.moved += u64::from(said.is_taken && outcome.has_moved);
         self.renamed += u64::from(outcome.has_other_name && options.updates_names);
         self.not_renamed += u64::from(outcome.has_other_name && !options.updates_names);

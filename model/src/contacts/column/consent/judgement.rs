@@ -257,20 +257,24 @@ fn scope_of_opt_out(row: &Row<'_, '_>, statements: &[Statement<'_>]) -> OptOutSc
         Some(OptOutScope::All) => said.refusal(),
         _ => (said.is_assumed || names_offers(said.column)).then_some(OptOutScope::Marketing),
     };
-    let causes = noes.chain(statements.iter().filter(is_selected));
+    let causes = Vec::from_iter(noes.chain(statements.iter().filter(is_selected)));
     // Zajil does not obey a column such as `Accepts Email Marketing`, but it still tells the scope.
     let declines = |cell: &Cell<'_>| {
-        let is_no = says_no(cell.text) || (cell.text.is_empty() && is_question(cell.column));
+        let is_no = match cell.kind {
+            Some(kind) if kind.medium == Some(Medium::Email) => says_no(cell.text),
+            Some(kind) => kind.is_assumed && cell.text.is_empty() && is_question(cell.column),
+            None => false,
+        };
         is_no && names_offers(cell.column) && !row.is_ignored(cell.column)
     };
-    let of_others = || {
-        row.cells
-            .iter()
-            .any(declines)
-            .then_some(OptOutScope::Marketing)
-    };
-    let scope = causes.filter_map(scope).max().or_else(of_others);
-    scope.unwrap_or(OptOutScope::All)
+    if causes.is_empty() && row.cells.iter().any(declines) {
+        return OptOutScope::Marketing;
+    }
+    causes
+        .into_iter()
+        .filter_map(scope)
+        .max()
+        .unwrap_or(OptOutScope::All)
 }
 
 fn refusal(cell: &Cell<'_>) -> Option<OptOutScope> {

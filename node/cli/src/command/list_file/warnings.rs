@@ -8,7 +8,8 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 17] = [
+const OF_ANY_BLOCK: [&str; 18] = [
+    code::NEW_CONTACTS_MOVED,
     code::CONTACT_CELL_SAYS_STOP,
     code::CONTACT_DATES_AMBIGUOUS,
     code::CONTACT_ZONE_UNKNOWN,

@@ -41,6 +41,8 @@ pub struct ImportRow {
     pub is_being_erased: bool,
     /// When somebody has left the phone number.
     pub left_at: Option<Timestamp>,
+    /// Whether the import has ended an opt-out of the person.
+    pub is_lifted: bool,
 }
 
 /// What one row did.
@@ -53,6 +55,8 @@ pub struct RowOutcome {
     pub has_moved: bool,
     /// Whether the contact is new, and somebody has left its phone number.
     pub has_left_number: bool,
+    /// See [`ImportRow::is_lifted`].
+    pub is_lifted: bool,
     /// The clear noes that kept the contact from marketing before the row.
     pub earlier_noes: Answers,
     /// Whether the contact had agreed, and "never asked" to another question now stops its marketing.
@@ -88,6 +92,7 @@ impl From<NewContact> for ImportRow {
             after_erasure: None,
             is_being_erased: false,
             left_at: None,
+            is_lifted: false,
         }
     }
 }

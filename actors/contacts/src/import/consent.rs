@@ -9,7 +9,7 @@ use zajil_model::people::address::Address;
 use zajil_model::problem;
 use zajil_tasks::boxed;
 
-use super::{ListImport, ListRow};
+use super::{ListImport, ListRow, Mode};
 use crate::ContactError;
 
 /// What the sender has decided about the noes of an import.
@@ -73,8 +73,7 @@ impl ListImport<'_> {
         Ok((take_backs, weighed))
     }
 
-    /// Reads only the contacts of the people who say no, by [`Address::consent_key`]. Their opt-outs
-    /// are stored before the writer of contacts sees the rows, and depend on these answers.
+    /// Reads only the contacts of the people who say no, by [`Address::consent_key`].
     async fn stored_answers(
         &self,
         block: &[ListRow],
@@ -89,12 +88,16 @@ impl ListImport<'_> {
         Ok(keys.into_iter().zip(answers).collect())
     }
 
+    /// The writer weighs the rows that it stores, so this is only for what it never sees or counts.
     async fn weigh_opt_outs(
         &self,
         block: &[ListRow],
         take_backs: &[TakeBack],
     ) -> Result<ImportedAnswers, ContactError> {
+        let needs_all =
+            self.rows.mode == Mode::Preview || !take_backs.iter().all(TakeBack::is_empty);
         let rows = block.iter().zip(take_backs);
+        let rows = rows.filter(|(row, _)| needs_all || row.person.phone().is_none());
         let rows = rows.map(|(row, taken)| (row.person.clone(), &row.answers, taken));
         let (account, rows) = (self.rows.account, Vec::from_iter(rows));
         let opt_outs = &self.rows.contacts.0.opt_outs;

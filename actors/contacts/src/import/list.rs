@@ -81,12 +81,13 @@ impl<'a> RowImport<'a> {
 }
 
 impl ListImport<'_> {
-    /// New opt-outs are entered here, so that the writer of contacts does not wait for their barrier.
+    /// The writer of contacts enters the opt-outs, except for people without a phone number.
     #[boxed]
     pub async fn import(&mut self, mut block: Vec<ListRow>) -> Result<(), ContactError> {
         let (account, opt_outs) = (self.rows.account, &self.rows.contacts.0.opt_outs);
         let (take_backs, weighed) = self.weigh(&mut block).await?;
-        if self.rows.mode == Mode::Store && weighed.changes_opt_outs() {
+        let opts_out = |row: &ListRow| !row.answers.opt_outs().is_empty();
+        if self.rows.mode == Mode::Store && block.iter().any(opts_out) {
             self.report_change();
             let entered = opt_outs.suppress_many(account, &weighed.entries).await;
             entered.inspect_err(|_| self.report_doubt())?;
@@ -100,7 +101,7 @@ impl ListImport<'_> {
             };
             let creates = matches!(row.content, RowContent::Taken(..));
             let is_lifted = weighed.is_lifted(&row.person);
-            said.push(Said::of(phone, &row.answers, creates, is_lifted));
+            said.push(Said::of(phone, &row.answers, creates));
             if self.rows.mode == Mode::Preview {
                 let is_stopped = if is_lifted {
                     suppressions.consent(&row.person).person.scope().is_some()
@@ -124,6 +125,7 @@ impl ListImport<'_> {
                 answers: row.answers,
                 take_back,
                 creates,
+                is_lifted,
                 after_erasure: suppressions.after_erasure(&row.person),
                 left_at: suppressions.consent(&row.person).left_at(),
                 is_being_erased: self.being_erased.contains(&row.person.consent_key()),

@@ -39,7 +39,9 @@ impl Contacts {
         let weighed = self.0.opt_outs.weigh_answers(account, &rows).await?;
         self.0.opt_outs.apply_answers(account, &weighed).await?;
         for row in imported {
-            if let Some(refusals) = weighed.refusals_of(&row.contact.phone.into()) {
+            let person = row.contact.phone.into();
+            row.is_lifted |= weighed.is_lifted(&person);
+            if let Some(refusals) = weighed.refusals_of(&person) {
                 row.answers.include(refusals);
             }
         }

@@ -42,10 +42,6 @@ impl ImportedAnswers {
     pub fn is_lifted(&self, person: &Address) -> bool {
         self.lifted.contains(&person.consent_key())
     }
-
-    pub const fn changes_opt_outs(&self) -> bool {
-        !(self.entries.is_empty() && self.renewals.is_empty() && self.lifts.is_empty())
-    }
 }
 
 impl OptOuts {

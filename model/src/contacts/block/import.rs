@@ -21,7 +21,9 @@ impl Block {
             && let Some(mut row) = rows.next()
         {
             let refused = admission.apply(&mut row.contact.columns);
+            let is_lifted = row.is_lifted;
             let (id, mut outcome) = self.import_row(options, row);
+            outcome.is_lifted = is_lifted;
             if id.is_some() {
                 outcome.dropped_columns.splice(..0, refused);
             }

@@ -53,12 +53,10 @@ pub struct Said {
     says_no: bool,
     says_no_to_other_channel: bool,
     is_unclear: bool,
-    is_lifted: bool,
 }
 
 impl Said {
-    /// `is_lifted` says whether the import has ended an opt-out of the person.
-    pub fn of(phone: Phone, answers: &Answers, is_taken: bool, is_lifted: bool) -> Self {
+    pub fn of(phone: Phone, answers: &Answers, is_taken: bool) -> Self {
         let obstacle = answers.without_marks().obstacle();
         let is_assumed = obstacle.iter().any(|no| no.question == Question::Assumed);
         let reply = obstacle.as_ref().map(|obstacle| obstacle.reply);
@@ -70,7 +68,6 @@ impl Said {
             says_no_to_other_channel: reply == Some(Reply::No)
                 && obstacle.is_some_and(|own| own.question.is_about_other_channel()),
             is_unclear: reply.is_some_and(|reply| reply != Reply::No),
-            is_lifted,
         }
     }
 }
@@ -110,7 +107,7 @@ impl ImportCounts {
 
     fn count_consent(&mut self, said: &Said, outcome: &RowOutcome) {
         let says_yes = !said.yeses.is_empty();
-        let has_lifted = said.is_lifted || !outcome.earlier_noes.is_empty();
+        let has_lifted = outcome.is_lifted || !outcome.earlier_noes.is_empty();
         let has_agreed_again = says_yes && has_lifted && !outcome.has_obstacle;
         let declines_other = said.says_no_to_other_channel && outcome.declines_other_channel;
         self.agreed_again += u64::from(has_agreed_again);
@@ -118,7 +115,7 @@ impl ImportCounts {
         self.unclear += u64::from(said.is_unclear);
         self.lost_yes += u64::from(outcome.has_lost_yes);
         self.still_declined += u64::from(says_yes && outcome.has_obstacle);
-        if has_agreed_again || said.is_lifted {
+        if has_agreed_again || outcome.is_lifted {
             for column in said.yeses.columns_that_lift(&outcome.earlier_noes) {
                 self.overruled.add_yes(column, said.phone);
             }

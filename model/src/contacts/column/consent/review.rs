@@ -130,6 +130,10 @@ impl NoReview {
 }
 
 impl TakeBack {
+    pub const fn is_empty(&self) -> bool {
+        self.noes.is_empty()
+    }
+
     /// A no ends only if no other column has given it. A yes that it had overruled counts again.
     pub fn apply(&self, answers: &mut Answers) -> TakenBack {
         let mut taken = TakenBack::default();

@@ -29,6 +29,8 @@ pub(super) struct PersonMarks {
     /// Set if a contact has gained a mark. That is entered even if it is stored, because an
     /// interrupted change may not have told all nodes.
     new_since: Option<Timestamp>,
+    /// Since when the changed contact has this phone number.
+    phone_since: Option<Timestamp>,
 }
 
 impl Block {
@@ -49,9 +51,8 @@ impl Block {
             both.include(&own.current);
             let state = state_of(person);
             // A move carries only what is older. So a contact that it has left behind dates back.
-            let contact = person.phone().and_then(|phone| self.contact_of(phone));
-            let since = contact.map(Contact::has_phone_since);
-            let (mut mark, back) = (state.mark, since.filter(|_| state.left_at() >= since));
+            let back = own.phone_since.filter(|at| state.left_at() >= Some(*at));
+            let mut mark = state.mark;
             if own.new_since.is_some() || both.exceed(&own.stored) {
                 mark = mark.next(&both, back.or(own.new_since).unwrap_or(self.now));
                 plan.added.push(mark.request(person, &both));
@@ -84,6 +85,7 @@ impl Block {
             let is_news = marks.exceed(&before.map(Contact::lasting_marks).unwrap_or_default());
             let now = self.now;
             let own = self.marks_of(contact.phone.into(), Answers::default());
+            own.phone_since = Some(contact.has_phone_since());
             (own.current, own.new_since) = (marks, is_news.then_some(now).or(own.new_since));
         }
     }
@@ -137,6 +139,7 @@ impl Block {
             current: stored.clone(),
             stored,
             new_since: None,
+            phone_since: None,
         })
     }
 }

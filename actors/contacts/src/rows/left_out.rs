@@ -66,14 +66,15 @@ pub(crate) async fn load(
 }
 
 pub(crate) fn writes(account: AccountId, block: &Block, today: Day) -> Vec<RowWrite> {
-    let (mut rows, mut imports) = (RowGroup::default(), BTreeSet::new());
+    let (mut rows, mut imports) = (RowGroup::default(), Vec::new());
     let mut put = |import: ImportNumber, person, refusals: &String| {
         let (spread, sort) = key(account, import, person);
         rows.put(&LEFT_OUT, today, spread, sort, refusals);
     };
     for (import, phone, refusals) in block.changed_left_out() {
         put(import, hash(phone), &refusals.clone().into());
-        if imports.insert(import) {
+        if !imports.contains(&import) {
+            imports.push(import);
             put(import, ANYBODY, &String::new());
         }
     }

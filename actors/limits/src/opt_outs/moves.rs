@@ -3,8 +3,6 @@
 //! The links say who has gone where. Whether a phone number was left is also stored as a request, so
 //! that every node has it in memory, and a message costs no read.
 
-use std::collections::BTreeSet;
-
 use zajil_model::id::AccountId;
 use zajil_model::opt_outs::suppression::{CHANNEL, OptOutRequest};
 use zajil_model::people::address::Address;
@@ -28,12 +26,16 @@ impl OptOuts {
         account: AccountId,
         links: &[AddressLink],
     ) -> Result<Vec<OptOutRequest>, StoreError> {
-        let (set, mut phones) = (self.list.suppressions(account).await?, BTreeSet::new());
+        let (set, mut phones) = (self.list.suppressions(account).await?, Vec::new());
         for link in links {
             let may_change = |end: &&Address| {
                 end.phone().is_some() && (link.moved_at.is_some() || set.was_left(end))
             };
-            phones.extend([&link.from, &link.to].into_iter().filter(may_change));
+            for end in [&link.from, &link.to] {
+                if may_change(&end) && !phones.contains(&end) {
+                    phones.push(end);
+                }
+            }
         }
         let mut requests = Vec::new();
         for phone in phones {

@@ -25,7 +25,7 @@ pub struct ImportedAnswers {
     lifted: BTreeSet<Address>,
     /// What the sender's decisions have done to the noes behind the opt-outs.
     pub taken_back: BTreeMap<Address, TakenBack>,
-    /// The new opt-outs.
+    /// The opt-outs to enter for people who had none from an import.
     pub entries: Vec<Suppression>,
     /// Stored requests with a new reason, so that a daily import adds no rows.
     renewals: Vec<OptOutRequest>,

@@ -1,5 +1,5 @@
-//! What stays of a deleted instance, so that its messages can still be found and counted, and
-//! the answers to them can still opt out.
+//! The stored record of a deleted instance. With it, the messages of the instance can still be found
+//! and counted, and a STOP in reply to one of them still becomes an opt-out.
 //!
 //! Nothing that sends may find its instance through these functions.
 

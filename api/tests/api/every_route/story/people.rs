@@ -1,4 +1,4 @@
-//! What the manual says about each phone number after a series of changes. It uses no rule of Zajil.
+//! A model of each phone number's consent, written from the manual. It shares no code with Zajil.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -62,7 +62,7 @@ pub(crate) enum Change {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct People {
     pub(crate) numbers: BTreeMap<Number, Known>,
-    /// Counts the changes.
+    /// The number of changes so far, which orders the noes and the imports.
     pub(crate) step: u32,
     /// The situations that have occurred. A check proves nothing if its case never does.
     pub(crate) cases: BTreeSet<&'static str>,

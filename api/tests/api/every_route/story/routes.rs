@@ -33,9 +33,9 @@ pub(crate) enum Route {
     FixedContacts,
     /// A placeholder uses the column of a mark, which overrides nothing.
     ContactsWithStatusInText,
-    /// With `Status=*`.
+    /// A campaign to contacts with the filter `Status=*`.
     ContactsOfAnyStatus,
-    /// With `Status=Blocked`.
+    /// A campaign to contacts with the filter `Status=Blocked`.
     BlockedContacts,
     File,
     /// With `Status=*`, which overrides only the file's own cells.
